@@ -12,7 +12,7 @@ const jest = ['--experimental-vm-modules', '--disable-warning=ExperimentalWarnin
 const checks = [
   ['types', () => run`tsc --noEmit -p .`],
   ['lint', () => run`eslint . --max-warnings 0`],
-  ['format', () => run`prettier . --check --cache --cache-location ${cache}/prettier --log-level warn`],
+  ['format', () => run`prettier . --check --cache --cache-location ${cache}/formatted --log-level warn`],
   // Which scripts hosts get only a plan tells.
   ['shell scripts', () => run`${process.execPath} ${jest} --selectProjects unit --silent -- test/unit/repo/shellcheck.test.ts`],
   ['build, for what is generated', () => run`tsc -p tsconfig.build.json`],

@@ -1,5 +1,5 @@
 import { Writable } from 'node:stream';
-import { Command, CommanderError, Option } from 'commander';
+import { Command, CommanderError, Help, Option } from 'commander';
 import { ownVersion } from '../base/package-root.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { hideEnvironment } from '../base/secrets.ts';
@@ -8,9 +8,8 @@ import { commands, sections } from './commands/index.ts';
 import { exitCodes } from './result/exit-code.ts';
 import { processIo, type Io } from './io.ts';
 import { errorText, exitCodeFor, told } from './result/error-text.ts';
-import { asDocument } from './result/formatted.ts';
 import { painter } from './style.ts';
-import { guarded } from './writer.ts';
+import { columnsOf, guarded } from './writer.ts';
 
 /** Runs one command line and returns the exit code. */
 export async function main(argv: readonly string[], io: Io = processIo()): Promise<number> {
@@ -28,12 +27,20 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
     .description('Turns Linux hosts that answer SSH into a Kubernetes cluster, and keeps it healthy.')
     .version(ownVersion())
     .showHelpAfterError('(slipway --help lists the commands)')
+    .configureHelp({
+      // Also on narrow terminals what a command does stands in a column of its own.
+      minWidthToWrap: 20,
+      optionDescription: (option) => new Help().optionDescription(option).replace(' (default: false)', ''),
+    })
     .exitOverride()
     .configureOutput({ writeOut: (text) => void io.stdout.write(text), writeErr: (text) => void io.stderr.write(text) });
   for (const [heading, names] of Object.entries(sections)) {
     program.commandsGroup(heading);
     for (const spec of commands.filter(({ name }) => names.includes(name.split(' ')[0]!))) {
       const command = addCommand(program, spec);
+      // Of the others only the list of commands is shown: their options would take half of the time of a start.
+      if (!argv.includes(spec.name.split(' ')[0]!)) continue;
+      addOptions(command, spec);
       command.action(async (...given: unknown[]) => {
         const args = given
           .slice(0, -2)
@@ -74,7 +81,7 @@ interface Call {
 async function failed(thrown: unknown, call: Call): Promise<number> {
   const { io } = call;
   const error = told(thrown);
-  io.stderr.write(`${errorText(error, painter(io.color.stderr))}\n`);
+  io.stderr.write(`${errorText(error, painter(io.color.stderr), columnsOf(io.stderr))}\n`);
   const logPath = typeof thrown === 'object' && thrown !== null && 'logPath' in thrown ? String(thrown.logPath) : undefined;
   if (logPath) io.stderr.write(`  log: ${logPath}\n`);
   await tellPrograms(error, call, logPath);
@@ -86,7 +93,7 @@ async function tellPrograms(error: unknown, { argv, io }: Call, logPath?: string
   const [options = ''] = argv.join('\n').split('\n--\n');
   const form = /^(?:-o|--output)[\n=]?(json|yaml)$/m.exec(options)?.[1];
   if (form === undefined) return;
-  const { errorDocument } = await import('./result/error-document.ts');
+  const [{ errorDocument }, { asDocument }] = await Promise.all([import('./result/error-document.ts'), import('./result/formatted.ts')]);
   io.stdout.write(asDocument(form as 'json', errorDocument(error, logPath)));
 }
 
@@ -105,11 +112,13 @@ function addCommand(program: Command, spec: CommandSpec): Command {
     (above, word) => above.commands.find((known) => known.name() === word) ?? above.command(word).description(groups[word] ?? ''),
     program,
   );
-  const command = parent.command(`${last}${spec.arguments ? ` ${spec.arguments}` : ''}`).description(spec.summary);
+  return parent.command(`${last}${spec.arguments ? ` ${spec.arguments}` : ''}`).description(spec.summary);
+}
+
+function addOptions(command: Command, spec: CommandSpec): void {
   command.showHelpAfterError(`(slipway ${spec.name} --help lists its options)`);
   for (const option of optionsOf(spec)) command.addOption(toOption(option));
   if (spec.examples) command.addHelpText('before', `Examples:\n${spec.examples.map((example) => `  ${example}`).join('\n')}\n`);
-  return command;
 }
 
 const groups: Readonly<Record<string, string>> = {
@@ -117,6 +126,8 @@ const groups: Readonly<Record<string, string>> = {
   bundle: 'everything in one file, for hosts without a way out',
   certs: 'certificates on the hosts',
   lab: 'real hosts on this machine, to try things on',
+  secrets: 'keys that sign tokens and encrypt Secrets',
+  state: 'the state directory: its copies on the control planes, and its passphrase',
 };
 
 function toOption(spec: OptionSpec): Option {

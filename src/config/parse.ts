@@ -29,7 +29,8 @@ export function parseCluster(text: string, path: string): LoadedCluster {
   if (foreign.length > 0) throw problemsError(foreign, path, locate);
   const unread = readCorefile(value, path);
   if (unread) throw problemsError([unread], path, locate);
-  const parsed = clusterFileSchema.safeParse(value);
+  // A schema that is used once is not worth compiling.
+  const parsed = clusterFileSchema.safeParse(value, { jitless: true });
   if (!parsed.success) {
     const problems = toProblems(parsed.error.issues, value, { keysAt, examplesAt, allowedAt });
     throw problemsError([...withoutEchoes(problems, value), ...problemsOfRest(value, problems, path)], path, locate);
@@ -68,8 +69,16 @@ function readCorefile(value: unknown, path: string): Problem | undefined {
 
 /** What the rules find in the part of the file that the schema could read. */
 function problemsOfRest(value: unknown, problems: readonly Problem[], path: string): Problem[] {
-  const rest = salvage(value, problems);
-  const parsed = clusterFileSchema.safeParse(rest.value);
+  let rest = salvage(value, problems);
+  let parsed = clusterFileSchema.safeParse(rest.value);
+  if (!parsed.success) {
+    // What had to have one of the parts that are gone goes too, such as a host without its address.
+    const { hosts } = rest;
+    const incomplete = toProblems(parsed.error.issues, rest.value, { keysAt, examplesAt, allowedAt }).map((one) => inFile(one, hosts));
+    problems = [...problems, ...incomplete.map((one) => ({ ...one, path: one.path.slice(0, -1) }))];
+    rest = salvage(value, problems);
+    parsed = clusterFileSchema.safeParse(rest.value);
+  }
   if (!parsed.success) return [];
   const cluster = toCluster(parsed.data, (relative) => resolvePath(relative, path));
   const unreadable = problems.map((problem) => problem.path);

@@ -26,7 +26,7 @@ export function isClosed(error: unknown): boolean {
   return (
     isSlipwayError(error) &&
     error.code === 'REMOTE_UNREACHABLE' &&
-    (isClosedText(messageOf(error.cause)) || isCode(error.cause, 'ECONNRESET'))
+    (isClosedText(messageOf(error.cause)) || isCode(error.cause, 'ECONNRESET', 'EPIPE'))
   );
 }
 

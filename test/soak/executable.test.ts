@@ -20,6 +20,6 @@ afterAll(() => lab?.down());
 test('a machine without Node.js installs a cluster on another host, and gives the host back', async () => {
   await lab.on('w-1', 'cd cluster && slipway apply --yes');
   expect(await lab.kubectl('get nodes --no-headers')).toMatch(/^cp-1 +Ready/);
-  expect(await lab.on('w-1', 'cd cluster && slipway verify 2>&1')).toMatch(/checks? passed/);
+  expect(await lab.on('w-1', 'cd cluster && slipway verify 2>&1')).toMatch(/: \d+ passed \(/);
   await lab.on('w-1', `cd cluster && slipway reset --confirm ${lab.name}`);
 });

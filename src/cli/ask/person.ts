@@ -206,7 +206,7 @@ const textPrompt = createPrompt<string | Back, { question: TextQuestion; frame: 
   const below = [note, question.hint === undefined ? '' : paint('dim', question.hint), live].filter((text) => text !== '');
   return [
     shown(`${paint('blue', '?')} ${paint('bold', question.message)} ${fallback}${question.secret ? '*'.repeat(value.length) : value}`),
-    shown(below.join('\n')),
+    shown(below.join('\n'), frame.room().columns),
   ];
 });
 
@@ -272,7 +272,7 @@ const listPrompt = createPrompt<string[] | Back, ListConfig>(({ question, frame,
       live,
     ]
       .filter((text) => text !== '')
-      .map(shown),
+      .map((text) => shown(text, columns)),
   ];
   return [shown(`${paint('blue', '?')} ${paint('bold', question.message)}`), below.join('\n')];
 });
@@ -290,7 +290,7 @@ const waitPrompt = createPrompt<Back | 'done', { message: string; until: Promise
       if (isEscape(key)) done(back);
       else if (isEnterKey(key)) done('done');
     });
-    return [shown(`${frame.paint('dim', message)}`), shown(live)];
+    return [shown(frame.paint('dim', message)), shown(live, frame.room().columns)];
   },
 );
 

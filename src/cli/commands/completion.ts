@@ -17,7 +17,8 @@ _slipway() {
   found=("\${(@f)$(slipway completion words -- "\${(@)words[2,CURRENT]}" 2>/dev/null)}")
   if [[ -n "$found" ]]; then compadd -- "\${found[@]}"; else _files; fi
 }
-compdef _slipway slipway
+# zsh reads this file from fpath at the first Tab, which then wants its answer.
+if [[ $funcstack[1] == _slipway ]]; then _slipway "$@"; else compdef _slipway slipway; fi
 `,
   fish: `function __slipway
   set -l words (commandline -opc) (commandline -ct)

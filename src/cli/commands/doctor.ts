@@ -3,6 +3,7 @@ import { basename, join } from 'node:path';
 import { createGzip } from 'node:zlib';
 import { Readable } from 'node:stream';
 import { bytesOf, tar } from '../../artifacts/tar.ts';
+import { isSlipwayError } from '../../base/errors.ts';
 import { redact } from '../../base/secrets.ts';
 import { size } from '../../base/words.ts';
 import { writePrivateFile } from '../../pki/private-files.ts';
@@ -11,7 +12,9 @@ import { lockPathOf } from '../../verbs/open/store.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { logDirectory, runLogsOf } from '../run/log-file.ts';
 import { withSession } from '../run/session.ts';
-import { escaped } from '../writer.ts';
+import { errorText } from '../result/error-text.ts';
+import { painter } from '../style.ts';
+import { columnsOf, escaped } from '../writer.ts';
 import type { Io } from '../io.ts';
 import type { Handler } from './command.ts';
 import { globalOptions, refuseUnwritable } from './options.ts';
@@ -27,7 +30,13 @@ export const doctor: Handler = async ({ options: given }, io) => {
     const { name } = session.cluster;
     const output = (given['output'] as string | undefined) ?? `${name}-doctor.tar.gz`;
     await refuseUnwritable(output, '--output');
-    const found = { ...(await examine(session)), ...(await ownFiles(options.file, io)) };
+    const hosts = await examine(session).catch((error: unknown) => {
+      // Why no host can be reached may be what somebody is to help with.
+      if (!isSlipwayError(error) || error.category !== 'unreachable') throw error;
+      io.stderr.write(`${errorText(error, painter(io.color.stderr), columnsOf(io.stderr))}\n`);
+      return { 'unread.txt': `${errorText(error, painter(false))}\n` };
+    });
+    const found = { ...hosts, ...(await ownFiles(options.file, io)) };
     const entries = Object.entries(found).map(([path, text]) => ({
       name: `${name}/${path}`,
       mode: 0o600,

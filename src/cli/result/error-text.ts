@@ -16,8 +16,8 @@ export function told(error: unknown): unknown {
   });
 }
 
-/** What happened, where, why, what next: as text for a person. Equal errors of many hosts are one. */
-export function errorText(error: unknown, paint: Paint): string {
+/** What happened, where, why, what next: as text for a person, whose terminal has so many columns. Equal errors of many hosts are one. */
+export function errorText(error: unknown, paint: Paint, columns = Infinity): string {
   if (!isSlipwayError(error)) {
     const stack =
       error instanceof Error || (typeof error === 'object' && error !== null && 'stack' in error)
@@ -25,7 +25,7 @@ export function errorText(error: unknown, paint: Paint): string {
         : messageOf(error);
     return `${paint('red', 'error')} [BUG] ${continued(stack)}\n  This is a mistake in Slipway itself: please report it with the log file.`;
   }
-  if (!('errors' in error)) return one(error, [], paint);
+  if (!('errors' in error)) return one(error, [], { paint, columns });
   const { errors } = error as SlipwayErrors;
   const groups = new Map<string, { first: SlipwayError; hosts: string[] }>();
   for (const inner of errors) {
@@ -34,7 +34,7 @@ export function errorText(error: unknown, paint: Paint): string {
     if (inner.where.host && !group.hosts.includes(inner.where.host)) group.hosts.push(inner.where.host);
     groups.set(key, group);
   }
-  const parts = [...groups.values()].map(({ first, hosts }) => one(first, hosts, paint));
+  const parts = [...groups.values()].map(({ first, hosts }) => one(first, hosts, { paint, columns }));
   const hint = error.hint ? `  ${paint('cyan', 'next:')} ${continued(error.hint)}` : '';
   return [...parts, `${paint('red', 'error')} ${continued(error.message)}`, hint].filter((part) => part !== '').join('\n');
 }
@@ -43,7 +43,7 @@ function withoutHost(error: SlipwayError): string {
   return error.where.host ? error.message.replaceAll(error.where.host, '*') : error.message;
 }
 
-function one(error: SlipwayError, hosts: readonly string[], paint: Paint): string {
+function one(error: SlipwayError, hosts: readonly string[], { paint, columns }: { paint: Paint; columns: number }): string {
   const { file, line, column, host } = error.where;
   const place = line === undefined ? '' : `:${line}${column === undefined ? '' : `:${column}`}`;
   const position = file === undefined || (place === '' && error.message.includes(file)) ? '' : `${file}${place}: `;
@@ -54,23 +54,24 @@ function one(error: SlipwayError, hosts: readonly string[], paint: Paint): strin
         ? `${host}: `
         : '';
   const lines = [`${paint('red', 'error')} ${position}${named}${continued(error.message)} ${paint('dim', `[${error.code}]`)}`];
-  lines.push(...excerpt(error.where).map((text) => paint('dim', `    | ${text}`)));
-  if (error.evidence) lines.push(...error.evidence.split('\n').map((text) => paint('dim', `    | ${text}`)));
+  lines.push(...excerpt(error.where, Math.min(WIDEST, columns - margin.length)).map((text) => paint('dim', `${margin}${text}`)));
+  if (error.evidence) lines.push(...error.evidence.split('\n').map((text) => paint('dim', `${margin}${text}`)));
   if (error.hint) lines.push(`  ${paint('cyan', 'next:')} ${continued(error.hint)}`);
   return lines.join('\n');
 }
 
 /** How much of a long line is shown. */
 const WIDEST = 100;
+const margin = '    | ';
 
 /** The line that an error is about, and below it a mark where it begins. Nothing where the file is another one by now, or none. */
-function excerpt({ file, line, column = 1 }: Where): string[] {
+function excerpt({ file, line, column = 1 }: Where, room: number): string[] {
   if (file === undefined || line === undefined) return [];
   try {
     const text = readFileSync(file, 'utf8').split(/\r?\n/)[line - 1];
     if (text === undefined || text.trim() === '') return [];
-    const from = Math.max(0, Math.min(column - WIDEST / 2, text.length - WIDEST));
-    return [text.slice(from, from + WIDEST).replaceAll('\t', ' '), `${' '.repeat(column - 1 - from)}^`];
+    const from = Math.max(0, Math.min(column - Math.trunc(room / 2), text.length - room));
+    return [text.slice(from, from + room).replaceAll('\t', ' '), `${' '.repeat(column - 1 - from)}^`];
   } catch {
     return [];
   }

@@ -1,6 +1,7 @@
 import { appendFile, mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { execa } from 'execa';
 import type { ClusterStatus } from '../../../src/verbs/status.ts';
 import { main } from '../../../src/cli/main.ts';
 import { fakeIo } from '../../unit/init/io.ts';
@@ -65,6 +66,14 @@ test('where no host answers that is an error, with every reason', async () => {
   const { code, out, err } = await slipway([{ ...(await down()), role: 'control-plane' }, refused(), unknown()], 'status');
   expect([code, out]).toEqual([4, '']);
   for (const reason of ['REMOTE_UNREACHABLE', 'AUTH_REFUSED', 'HOST_KEY_UNKNOWN']) expect(err).toContain(reason);
+});
+
+test('doctor then has the reasons, and what this machine knows', async () => {
+  const file = join(sshd.directory, 'told.tar.gz');
+  const { code, err } = await slipway([{ ...(await down()), role: 'control-plane' }, refused()], 'doctor', '--output', file);
+  expect([code, err]).toEqual([0, expect.stringContaining('AUTH_REFUSED')]);
+  const { stdout } = await execa('tar', ['-xzOf', file]);
+  expect(stdout).toMatch(/^spec:[^]*REMOTE_UNREACHABLE/m);
 });
 
 test('plan goes on without hosts that cannot be reached where that is wished, and says so', async () => {

@@ -668,6 +668,14 @@ test('a mistake in one place does not hide a mistake between others', () => {
   ]);
 });
 
+test('nor does a host without an address that can be read, and nobody misses the control plane that it is', () => {
+  const twice = '{ name: a, address: 10.0.0.3 }';
+  expect(problemsOf(fileOf(['{ address: 10.0.0.300, roles: [control-plane] }', twice, twice.replace('3 }', '4 }')]))).toEqual([
+    '3:18 spec.hosts[0].address: "10.0.0.300" is not an IPv4 address',
+    '5:15 spec.hosts[2].name: "a" is also the name of another host (line 4) | Give every host the name that it reports itself (hostname).',
+  ]);
+});
+
 test('a mistake does not make another one up: no complaint about control planes when a role cannot be read', () => {
   expect(problemsOf(fileOf(['{ address: 10.0.0.1, roles: [controlplain] }']))).toEqual([
     '3:36 spec.hosts[0].roles[0]: "controlplain" is not one of control-plane, etcd, worker | Did you mean control-plane?',
