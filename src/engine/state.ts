@@ -50,8 +50,10 @@ export interface InspectRequest {
   directories: readonly string[];
   units: readonly string[];
   sysctls: readonly string[];
-  /** Shell text by name; its output is the probe's value. */
+  /** Shell text by name; its output is the probe's value. These look at files and at systemd, and are run one after the other. */
   probes: Readonly<Record<string, Shell>>;
+  /** The same for what asks servers, which may be gone: they run side by side with all else. */
+  questions: Readonly<Record<string, Shell>>;
 }
 
 /** What starts at boot. systemd's own UnitFileState may be from before our links, which it is not told of. */
@@ -68,19 +70,23 @@ export const RECORD = `${VAR}/wanted`;
 /** Where what holds only until the next boot lives: locks, digests of oneshot units. */
 export const RUN = '/run/slipway';
 
-/** Each line behind a blank, and none before all are there. */
-const KEEP_LINES = `awk '{ line[NR] = $0 } END { for (i = 1; i <= NR; i++) print " " line[i] }'`;
+/** What a probe prints: each line behind a blank, so that none is taken for one of ours; none before all are there. */
+const KEEP_LINES: Shell = `awk '{ line[NR] = $0 } END { for (i = 1; i <= NR; i++) print " " line[i] }'`;
+/** The same for a few lines, without a process of its own. */
+const FEW_LINES: Shell = `while IFS= read -r s_line || [ -n "$s_line" ]; do printf ' %s\\n' "$s_line"; done`;
+
+const probing = (name: string, text: Shell, lines: Shell): Shell =>
+  `printf '@probe %s\\n' ${quote(name)}\n( ${text}\n) 2>/dev/null </dev/null | ${lines}`;
 
 /**
  * Shell text that prints a host's state as sections of lines, after what `before` prints. It does not exit, read standard input or change anything.
- * Probes run side by side with all else, since some wait for servers that may be gone: each prints its own lines when it has them all, so that none is
- * held up by who prints before it, and then, from a pipe, those of the next.
+ * Each question prints its own lines when it has them all, so that none is held up by who prints before it, and then, from a pipe, those of the next.
  */
 export function inspectScript(request: InspectRequest, before: Shell = ''): string {
-  const probes = Object.entries(request.probes).map(
-    ([name, text], i, { length }) =>
-      `{ printf '@probe %s\\n' ${quote(name)}\n( ${text}\n) 2>/dev/null </dev/null | ${KEEP_LINES}\n${i === length - 1 ? ':' : 'cat'}; } |`,
+  const questions = Object.entries(request.questions).map(
+    ([name, text], i, { length }) => `{ ${probing(name, text, KEEP_LINES)}\n${i === length - 1 ? ':' : 'cat'}; } |`,
   );
+  const probes = Object.entries(request.probes).map(([name, text]) => probing(name, text, FEW_LINES));
   const state = scriptOf('engine/state', {
     ROOTS: request.roots,
     DIRECTORIES: request.directories,
@@ -90,11 +96,12 @@ export function inspectScript(request: InspectRequest, before: Shell = ''): stri
     OPT,
     RECORD,
   });
-  return `${probes.toReversed().join('\n')}
+  return `${questions.toReversed().join('\n')}
 { (
 ${before}
-${state}) </dev/null
-${probes.length === 0 ? ':' : 'cat'}; }
+${state}
+${probes.join('\n')}) </dev/null
+${questions.length === 0 ? ':' : 'cat'}; }
 echo '@end'
 `;
 }

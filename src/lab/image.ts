@@ -10,7 +10,7 @@ import { imageRoot } from './paths.ts';
 import { debianSources, parseAptOptions, rewriteSources } from './sources.ts';
 
 /** Raised when what `finish` does changes, so that old images are not taken for new ones. */
-const recipe = 5;
+const recipe = 6;
 
 const partialSuffix = '.partial';
 
@@ -109,6 +109,8 @@ async function finish(root: string): Promise<void> {
     'systemctl --root="$1" --quiet mask systemd-networkd-wait-online.service console-getty.service',
     '[ ! -e "$1"/usr/lib/systemd/system/haproxy.service ] || systemctl --root="$1" --quiet disable haproxy.service',
     'install -d -m 0700 "$1"/root/.ssh',
+    // Wherever apt has run before it has what it makes of its lists; making it takes longer than installing a package.
+    'chroot "$1" apt-get -qq check',
     // Otherwise the first boot sees a newer /usr and rebuilds caches.
     'touch "$1"/usr "$1"/etc/.updated "$1"/var/.updated',
   ].join('\n');

@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { componentVersions } from '../../artifacts/catalogue.ts';
 import type { Store } from '../../artifacts/store.ts';
 import type { Architecture, LockedArtefact } from '../../artifacts/types.ts';
+import type { Shell } from '../../base/quote.ts';
 import { gatherErrors, isSlipwayError, SlipwayError } from '../../base/errors.ts';
 import { BACKUP_PROBE } from '../../components/backup.ts';
 import { CERTIFICATES_PROBE } from '../../components/certificates.ts';
@@ -307,6 +308,9 @@ async function readHost(host: Host, { cluster, runner }: GatherOptions): Promise
   return { facts, state, stamp: stamp.trim() };
 }
 
+const scriptsOf = (...probes: readonly { name: string; script: Shell }[]): Record<string, Shell> =>
+  Object.fromEntries(probes.map(({ name, script }) => [name, script]));
+
 const inspectRequest: InspectRequest = {
   roots: [...ownedRoots(), BIN, CNI_PLUGINS, `${VAR}/state.json`, ...identityFiles],
   directories: [...new Set(components.flatMap(({ sharedPaths = [] }) => sharedPaths))],
@@ -314,22 +318,8 @@ const inspectRequest: InspectRequest = {
     .filter((path) => path.endsWith('.service'))
     .map((path) => basename(path)),
   sysctls: Object.keys(sysctls),
-  probes: Object.fromEntries(
-    [
-      IMAGES_PROBE,
-      OBJECTS_PROBE,
-      NODES_PROBE,
-      MEMBERS_PROBE,
-      FLANNEL_STORE_PROBE,
-      ENDPOINT_PROBE,
-      OURS_PROBE,
-      RUNNING_PROBE,
-      UPGRADES_PROBE,
-      IDENTITY_PROBE,
-      BACKUP_PROBE,
-      CERTIFICATES_PROBE,
-    ].map(({ name, script }) => [name, script]),
-  ),
+  probes: scriptsOf(ENDPOINT_PROBE, OURS_PROBE, RUNNING_PROBE, UPGRADES_PROBE, IDENTITY_PROBE, BACKUP_PROBE, CERTIFICATES_PROBE),
+  questions: scriptsOf(IMAGES_PROBE, OBJECTS_PROBE, NODES_PROBE, MEMBERS_PROBE, FLANNEL_STORE_PROBE),
 };
 
 /** The id that the state directory keeps; undefined: it was never installed from, or by a Slipway without ids. */

@@ -14,17 +14,20 @@ echo '@opt'
 find -H "$OPT" -mindepth 3 -maxdepth 3 -type f ! -name .manifest -user root -perm -0444 ! -perm /022 \
   \( -perm -0111 -o -name '*.tar' -o -name SHA256SUMS \) -printf '%P %s %T@\n' 2>/dev/null
 echo '@manifest'
-for s_m in "$OPT"/*/*/.manifest; do [ -f "$s_m" ] && sed "s|^|$s_m |" "$s_m"; done
+awk '{ print FILENAME, $0 }' "$OPT"/*/*/.manifest 2>/dev/null
 echo '@units'
-systemctl show -p Id,LoadState,ActiveState,Job,MainPID,NRestarts,NeedDaemonReload,FragmentPath $UNITS 2>/dev/null
+s_units=$(systemctl show -p Id,LoadState,ActiveState,Job,MainPID,NRestarts,NeedDaemonReload,FragmentPath $UNITS 2>/dev/null)
+printf '%s\n' "$s_units"
 echo '@digests'
-s_pids=$(systemctl show -P MainPID $UNITS 2>/dev/null)
-for s_p in $s_pids; do [ "$s_p" != 0 ] && set -- "$@" "/proc/$s_p/environ"; done
-[ $# -gt 0 ] && grep -aozHs 'SLIPWAY_INPUTS=[0-9a-f]*' "$@" | tr '\0' '\n'
 set --
+for s_u in $s_units; do case $s_u in MainPID=[1-9]*) set -- "$@" "/proc/${s_u#*=}/environ" ;; esac; done
+[ $# -gt 0 ] && grep -aozHs 'SLIPWAY_INPUTS=[0-9a-f]*' "$@" | tr '\0' '\n'
 echo '@record'
 cat "$RECORD" 2>/dev/null
 echo '@users'
 getent passwd | cut -d: -f1
 echo '@sysctls'
-for s_k in $SYSCTLS; do [ -r "/proc/sys/$s_k" ] && { printf '%s=' "$s_k"; tr '\t' ' ' <"/proc/sys/$s_k"; }; done
+set --
+for s_k in $SYSCTLS; do [ -r "/proc/sys/$s_k" ] && set -- "$@" "/proc/sys/$s_k"; done
+[ $# -gt 0 ] && awk '{ gsub(/\t/, " "); print substr(FILENAME, 11) "=" $0 }' "$@"
+set --

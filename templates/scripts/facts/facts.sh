@@ -90,8 +90,9 @@ while read -r f_d f_p f_v f_options f_rest; do
   esac
 done </proc/self/mounts
 for f_p in $f_fixed; do
-  f_e=$(readlink -f "$f_p")
-  [ "${f_e:-$f_p}" = "$f_p" ] || f_say "moved $f_p" "$f_e"
+  f_e=$f_p
+  while [ -n "$f_e" ] && [ ! -L "$f_e" ]; do f_e=${f_e%/*}; done
+  [ -z "$f_e" ] || f_say "moved $f_p" "$(readlink -f "$f_p")"
 done
 
 f_section link
@@ -188,13 +189,14 @@ printf '%s\n' "$f_traces" | while read -r f_of f_paths; do
 done
 f_dirs='/etc/systemd/system /usr/lib/systemd/system'
 [ -L /lib ] || f_dirs="$f_dirs /lib/systemd/system"
+set --
 for f_d in $f_dirs; do
   for f_u in $f_units; do
-    case $f_u in containerd) f_k=containerd ;; *) f_k=unit ;; esac
-    for f_p in $f_d/$f_u.service $f_d/$f_u.service.d/*.conf; do
-      [ -f "$f_p" ] && ! grep -qi slipway "$f_p" && f_say $f_k "$f_p"
-    done
+    for f_p in $f_d/$f_u.service $f_d/$f_u.service.d/*.conf; do [ -f "$f_p" ] && set -- "$@" "$f_p"; done
   done
+done
+[ $# = 0 ] || grep -Li slipway "$@" | while read -r f_p; do
+  case $f_p in */containerd.service*) f_say containerd "$f_p" ;; *) f_say unit "$f_p" ;; esac
 done
 for f_p in /etc/cni/net.d/*.conf /etc/cni/net.d/*.conflist; do [ -f "$f_p" ] && f_say cni "$f_p"; done
 f_section end

@@ -1,13 +1,31 @@
 # Prints `runs DAEMON VERSION` for what of DAEMONS runs on the host, or is there to be started, and `flag DAEMON NAME=VALUE` of FLAGS (with | between them) as it was
 # started with. A process says it of itself: /proc has its program and its command line, whatever files were changed since. BIN has our programs.
+#
+# What runs is asked about together: a process for each daemon and question took longer than everything else that a host is asked.
 
-for s_d in $DAEMONS; do
-  s_p=$(systemctl show -P MainPID "$s_d.service")
-  if [ "${s_p:-0}" != 0 ]; then
-    s_exe=$(readlink "/proc/$s_p/exe"); s_args=$(tr '\0' '\n' <"/proc/$s_p/cmdline")
+s_units='' s_programs='' s_lines='' s_told='' s_id='' s_pid=''
+for s_d in $DAEMONS; do s_units="$s_units $s_d.service"; done
+while IFS='=' read -r s_key s_value; do
+  case $s_key in
+    Id) s_id=${s_value%.service} ;;
+    MainPID) s_pid=$s_value ;;
+  esac
+  [ -n "$s_id" ] && [ -n "$s_pid" ] || continue
+  s_version="s#.*/$s_id/\([0-9][0-9A-Za-z.+-]*\)/$s_id.*#runs $s_id \1#p"
+  if [ "$s_pid" != 0 ]; then
+    s_programs="$s_programs /proc/$s_pid/exe" s_lines="$s_lines /proc/$s_pid/cmdline"
+    s_told="$s_told
+\#^/proc/$s_pid/exe #$s_version
+s#^/proc/$s_pid/cmdline:--#flag $s_id #p"
   else
-    s_exe=$(readlink "$BIN/$s_d"); s_args=$(cat /etc/systemd/system/"$s_d.service" /usr/lib/systemd/system/"$s_d.service" 2>/dev/null | sed 's/^ *//; s/ *\\$//; s/"//g')
+    readlink "$BIN/$s_id" | sed -n "$s_version"
+    cat "/etc/systemd/system/$s_id.service" "/usr/lib/systemd/system/$s_id.service" 2>/dev/null | sed -nE "s/^ *//; s/ *\\\\$//; s/\"//g; s#^--($FLAGS)=(.*)#flag $s_id \1=\2#p"
   fi
-  printf '%s\n' "$s_exe" | sed -n "s#.*/$s_d/\([0-9][0-9A-Za-z.+-]*\)/$s_d.*#runs $s_d \1#p"
-  printf '%s\n' "$s_args" | sed -nE "s#^--($FLAGS)=(.*)#flag $s_d \1=\2#p"
-done
+  s_id='' s_pid=''
+done <<END
+$(systemctl show -p Id,MainPID $s_units)
+END
+[ -z "$s_told" ] || {
+  find $s_programs -maxdepth 0 -printf '%p %l\n'
+  grep -azosHE -e "^--($FLAGS)=.*" $s_lines | tr '\0' '\n'
+} | sed -n "$s_told"
