@@ -1,7 +1,9 @@
+import { sh } from '../base/quote.ts';
 import { etcdStore, flanneld } from '../components/flanneld.ts';
+import { kubeControllerManager } from '../components/kube-controller-manager.ts';
 import { kubeProxy } from '../components/kube-proxy.ts';
 import { kubelet } from '../components/kubelet.ts';
-import { isNode, leasesInEtcd } from '../components/topology.ts';
+import { isNode, KUBECTL, leasesInEtcd } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, waiting, type Desired } from '../engine/step.ts';
@@ -23,12 +25,19 @@ export const network: Phase<Context> = {
       (host) => isNode(host) && ![KUBELET, FLANNELD].some((unit) => isLoaded(context, host, unit)),
     );
     const isFirstStart = ({ host, action }: Desired): boolean => action.kind === 'unit' && added.some(({ name }) => name === host);
-    return [...steps.filter((step) => !isFirstStart(step)), ...added.map(kubeletIsUp), ...steps.filter(isFirstStart)];
+    const first = steps.filter(isFirstStart);
+    return [
+      ...steps.filter((step) => !isFirstStart(step)),
+      ...added.map(kubeletIsUp),
+      ...first.filter((step) => !startsFlanneld(step)),
+      ...onceNodesGetSubnets(context, first.filter(startsFlanneld)),
+    ];
   },
 };
 
 const KUBELET = 'kubelet.service';
 const FLANNELD = 'flanneld.service';
+const CONTROLLER_MANAGER = 'kube-controller-manager.service';
 
 /** flanneld looks for its node when it starts, and then every three seconds; a kubelet that is up registers it at once. */
 const kubeletIsUp = (host: Host): Desired => ({
@@ -39,6 +48,32 @@ const kubeletIsUp = (host: Host): Desired => ({
   after: [unitStep(host, kubelet)],
   onlyIfAny: [unitStep(host, flanneld)],
 });
+
+/**
+ * flanneld ends where its node has no subnet. The first controller manager of a cluster gives them out, seconds after the first kubelets are up; from then on
+ * nodes have theirs before flanneld looks.
+ */
+function onceNodesGetSubnets(context: Context, starts: readonly Desired[]): Desired[] {
+  const observer = observerOf(context);
+  if (leasesInEtcd(context.cluster) || observer === undefined || isLoaded(context, observer, CONTROLLER_MANAGER)) return [...starts];
+  const given: Desired = {
+    id: stepId(observer.name, kubeControllerManager.name, 'subnets'),
+    host: observer.name,
+    summary: 'wait until nodes get their subnets',
+    action: {
+      kind: 'wait',
+      condition: KUBECTL + sh` wait node ${observer.name} ${'--for=jsonpath={.spec.podCIDR}'} --timeout=10s`,
+      timeoutSeconds: TIMEOUT,
+      units: [KUBELET, CONTROLLER_MANAGER],
+      restarts: RESTARTS,
+    },
+    after: [unitStep(observer, kubelet), unitStep(observer, kubeControllerManager)],
+    onlyIfAny: starts.map(({ id }) => id),
+  };
+  return [given, ...starts.map((step) => waiting(step, { after: [given.id] }))];
+}
+
+const startsFlanneld = ({ action }: Desired): boolean => action.kind === 'unit' && action.name === FLANNELD;
 
 /** Nobody gets a key to etcd before etcd asks its clients who they are. */
 function onceStoreIsMade(context: Context): (installation: Installation) => Installation {

@@ -4,6 +4,7 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { packageRoot } from '../../src/base/package-root.ts';
+import { KUBECTL } from '../../src/components/topology.ts';
 import { removeSnapshot } from '../../src/lab/index.ts';
 import { readSnapshots } from '../../src/lab/snapshot-record.ts';
 import { labName, labWith, testLab, type TestLab } from './lab.ts';
@@ -44,8 +45,18 @@ const labelOf = async (state: State): Promise<string> => `${labName(state)}-${(a
 
 const resultFile = (label: string): string => join(tmpdir(), `slipway-${label}.json`);
 
+/** Until a kubelet has told of its node since it was started, the API has what it said before: also that it is ready. */
+const TOLD = `s_told() {
+  systemctl is-active -q kubelet || return
+  s_since=$(date -u -d "$(TZ=UTC systemctl show -P ActiveEnterTimestamp kubelet)" +%FT%TZ)
+  ${KUBECTL} get nodes -o jsonpath='{range .items[*]}{.status.conditions[?(@.type=="Ready")].lastHeartbeatTime} {.status.conditions[?(@.type=="Ready")].status}{"\\n"}{end}' |
+    awk -v since="$s_since" '$1 < since || $2 != "True" { left++ } END { exit NR == 0 || left > 0 }'
+}
+until s_told 2>/dev/null; do sleep 0.2; done`;
+
 /** Its hosts have just started: what waits for something else needs a moment, on a machine with much to do a long one. */
 export async function well(lab: TestLab): Promise<TestLab> {
+  await lab.on('cp-1', TOLD);
   for (let looks = 1; looks < 4; looks++) if ((await lab.slipway('verify')).exitCode === 0) return lab;
   await lab.ok('verify');
   return lab;

@@ -8,6 +8,7 @@ import { DEFAULT_KUBERNETES_VERSION } from '../../src/config/schema.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { ETCDCTL, LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { hardeningOfControlPlane, hardeningOfWorker } from '../helpers/hardening.ts';
+import { well } from '../helpers/installed-lab.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { openPorts } from '../helpers/open-ports.ts';
 import { secretsBelow, secretsIn } from '../helpers/secrets.ts';
@@ -68,6 +69,11 @@ describe('a six-line cluster file on three fresh hosts', () => {
       'get nodes -o jsonpath=\'{range .items[*]}{.metadata.name} {.status.nodeInfo.kubeletVersion}{"\\n"}{end}\'',
     );
     expect(nodes.split('\n')).toEqual(['cp-1', 'w-1', 'w-2'].map((node) => `${node} v${DEFAULT_KUBERNETES_VERSION}`));
+    // Nothing was started before what it needs was there.
+    const starts = Object.entries(await lab.everywhere(STARTS)).flatMap(([host, lines]) =>
+      lines.split('\n').map((line) => `${host} ${line}`),
+    );
+    expect(starts.filter((line) => !/\.service 0 /.test(line))).toEqual([]);
   });
 
   test('is left alone by a second apply: nothing planned, nothing written, no unit restarted', async () => {
@@ -192,6 +198,25 @@ done`,
     expect(await lab.on('w-1', 'ls /etc/kubernetes /etc/kubernetes/pki')).not.toMatch(/admin|controller-manager|scheduler|ca\.key/);
     expect(await lab.on('cp-1', "find / -xdev -name '*ca*.key' -path '*kube*' 2>/dev/null")).toBe(
       '/etc/kubernetes/pki/kubelet-client-ca.key',
+    );
+  });
+
+  test('keeps from pods what a host needs for itself, and lets them end before it goes down', async () => {
+    const [reserved, total, most] = (
+      await lab.on(
+        'w-1',
+        `sed -n 's/^kubeReserved:.*memory: "\\([0-9]*\\)Mi".*/\\1/p' /var/lib/kubelet/config.yaml
+awk '/^MemTotal:/ { print $2 / 1024 }' /proc/meminfo
+cat /sys/fs/cgroup/memory/kubepods/memory.limit_in_bytes /sys/fs/cgroup/kubepods.slice/memory.max 2>/dev/null | awk '{ printf "%.3f", $1 / 1048576 }'`,
+      )
+    )
+      .split('\n')
+      .map(Number);
+    expect(reserved).toBeGreaterThan(0);
+    expect(total! - most!).toBeCloseTo(reserved!, 0);
+    const login = 'org.freedesktop.login1 /org/freedesktop/login1 org.freedesktop.login1.Manager';
+    expect(await lab.on('w-1', `busctl get-property ${login} InhibitDelayMaxUSec; busctl call ${login} ListInhibitors`)).toMatch(
+      /^t 60000000\n.* "shutdown" "kubelet" .* "delay" /,
     );
   });
 
@@ -365,10 +390,9 @@ journalctl -q --no-pager -o cat -u etcd-defrag.service -t defrag; rm /run/value`
     const hosts = Object.keys(boots).map((host) => ({ name: lab.name, host }));
     await Promise.all(hosts.map((host) => powerOff(host)));
     await Promise.all(hosts.map((host) => powerOn(host)));
-    await lab.on('cp-1', 'until systemctl is-active -q kube-apiserver; do sleep 0.2; done');
-    await lab.kubectl('wait --for=condition=Ready nodes --all --timeout=120s');
-    await lab.kubectl('-n kube-system rollout status deployment/coredns --timeout=120s');
-    await lab.ok('verify');
+    await well(lab);
+    // Whatever makes swap at boot is started for it.
+    expect(await lab.on('w-1', 'systemctl is-enabled swap.target || :')).toBe('masked');
     const { exitCode, stderr } = await lab.slipway('apply', '--yes');
     expect(exitCode).toBe(0);
     expect(stderr).toContain('Nothing to change');

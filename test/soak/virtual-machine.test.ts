@@ -11,11 +11,25 @@ for m in br_netfilter overlay vxlan; do [ -d /sys/module/$m ] && echo $m; done
 sysctl -n net.ipv4.ip_forward net.bridge.bridge-nf-call-iptables vm.overcommit_memory kernel.panic
 ls -d /sys/fs/cgroup/kubepods.slice`;
 
+/**
+ * What others have put on such a machine: a hardening guide's kernel parameters, swap that comes at boot, and a second daemon that looks after links, but for
+ * the one that the first has.
+ */
+const HOSTILE = `printf 'net.ipv4.ip_forward = 0\\nvm.overcommit_memory = 2\\nkernel.panic = 0\\n' >/etc/sysctl.d/99-hardening.conf
+fallocate -l 64M /swap.img && chmod 0600 /swap.img && mkswap -q /swap.img && echo '/swap.img none swap sw 0 0' >>/etc/fstab
+mkdir -p /etc/NetworkManager/conf.d && printf '[main]\\ndns=none\\n[keyfile]\\nunmanaged-devices=interface-name:eth0\\n' >/etc/NetworkManager/conf.d/host.conf
+export DEBIAN_FRONTEND=noninteractive
+apt-get -qq update && apt-get -qq install -y --no-install-recommends network-manager >/dev/null`;
+
+/** MiB that a node of 3 GiB keeps from its pods (docs/nodes.md). */
+const RESERVED = 768;
+
 describe('a cluster with a node that is a virtual machine', () => {
   let lab: TestLab;
   let found: string;
   beforeAll(async () => {
     lab = await testLab('vm', { hosts: 2, flags: ['--vm', '1'] });
+    await lab.on('w-1', HOSTILE);
     found = await lab.on('w-1', FINGERPRINT);
   });
   afterAll(() => lab.down());
@@ -40,14 +54,26 @@ describe('a cluster with a node that is a virtual machine', () => {
     expect((await lab.slipway('plan', '--detailed-exitcode')).exitCode).toBe(0);
   });
 
+  test('keeps from pods what the host needs for itself', async () => {
+    const capacity = await lab.kubectl("get node w-1 -o jsonpath='{.status.capacity.memory}'");
+    const most = await lab.on('w-1', 'cat /sys/fs/cgroup/kubepods.slice/memory.max');
+    expect(Number.parseInt(capacity) / 1024 - Number(most) / 2 ** 20).toBe(RESERVED);
+  });
+
   test('is whole again after the machine has lost its power', async () => {
     const boot = await lab.on('w-1', 'cat /proc/sys/kernel/random/boot_id');
     await powerOff({ name: lab.name, host: 'w-1' });
     await powerOn({ name: lab.name, host: 'w-1' });
     expect(await lab.on('w-1', 'cat /proc/sys/kernel/random/boot_id')).not.toBe(boot);
     await lab.ok('verify');
+    expect(await lab.on('w-1', 'swapon --show --noheadings')).toBe('');
     expect((await kernel()).split('\n')).toEqual([...expected, '/sys/fs/cgroup/kubepods.slice']);
     expect((await lab.slipway('plan', '--detailed-exitcode')).exitCode).toBe(0);
+  });
+
+  test('has links of pods that NetworkManager leaves alone', async () => {
+    const links = await lab.on('w-1', 'nmcli --terse --fields DEVICE,STATE device');
+    expect(links.split('\n')).toEqual(expect.arrayContaining(['cni0:unmanaged', 'flannel.1:unmanaged']));
   });
 
   test('gives the machine back as it was', async () => {

@@ -23,13 +23,16 @@ export const resolver: PreflightCheck = {
             hint: 'Where there is one, add a line such as nameserver 192.0.2.53.',
           }),
         ];
-      const local = nameservers.filter((server) => /^127\.|^::1$/.test(server));
-      if (local.length < nameservers.length) return [];
+      // Pods have IPv4 addresses alone.
+      if (!nameservers.every((server) => server.startsWith('127.') || server.includes(':'))) return [];
       // CoreDNS would take its own loopback address for its upstream, find the loop and stop.
+      const isLocal = nameservers.every((server) => /^127\.|^::1$/.test(server));
       return [
         finding(asksNodes(context.cluster) ? 'error' : 'warning', name, {
-          what: `${path} names only ${list(local)}, which inside a pod is the pod itself`,
-          hint: `Add a name server that can be reached from elsewhere to ${path}: the one that the local resolver asks.`,
+          what: `${path} names only ${list(nameservers)}, ${isLocal ? 'which inside a pod is the pod itself' : 'and pods reach nothing by IPv6'}`,
+          hint: isLocal
+            ? `Add a name server that can be reached from elsewhere to ${path}: the one that the local resolver asks.`
+            : `Add one with an IPv4 address to ${path}.`,
         }),
       ];
     }),

@@ -113,5 +113,5 @@ function sideBySide(calls: readonly Shell[]): Shell {
 const AT_ONCE = 32;
 /** Seconds, more than three calls may take: on a busy host the first ones may be lost. */
 const POD_PATIENCE = 12;
-/** Seconds: CoreDNS waits for up to half a minute before it asks again, when the API was away from it. */
+/** Seconds: a name that was asked for before CoreDNS had heard of it is unknown for half a minute, where a Corefile has its answers cached. */
 const DNS_PATIENCE = 35;

@@ -68,8 +68,6 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
       hostPort: opened,
       images: { coredns: keptImage('image-coredns'), pause: keptImage('image-pause') },
       nodes: nodes.map(({ name }) => ({ name, pod: pods[name]!.name })),
-      // Where others were not looked at, one of them may be dead without the scheduler's knowing.
-      limited: context.leftOut.length + context.unread.length > 0,
     }),
     pods: waitFor,
     work: Object.fromEntries(

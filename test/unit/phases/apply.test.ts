@@ -46,6 +46,17 @@ describe('the plan of apply', () => {
     expect(place.indexOf('w-1/kubelet/up' as never)).toBeLessThan(place.indexOf('w-1/flanneld/unit' as never));
   });
 
+  test('starts flanneld on the first nodes when they get subnets; on later ones, and with leases in etcd, there is nothing to wait for', () => {
+    const waits = ({ context, states }: Parameters<typeof planOf>[0]): string[] =>
+      planOf({ context, states }).flatMap(({ id, needs }) => (needs.some((need) => need.endsWith('/subnets')) ? [id] : []));
+    expect(waits({ context: contextOf(), states: {} })).toEqual(['cp-1/flanneld/unit', 'w-1/flanneld/unit', 'w-2/flanneld/unit']);
+    expect(waits({ context: contextOf('  network: { flannel: { store: etcd } }'), states: {} })).toEqual([]);
+    const { context, states } = installed(contextOf());
+    const { 'w-1': _, ...others } = states;
+    expect(named(planOf({ context: { ...context, states: others }, states: others }))).toContain('w-1/flanneld/unit');
+    expect(waits({ context: { ...context, states: others }, states: others })).toEqual([]);
+  });
+
   test('is empty on a cluster that is as the file says', () => {
     expect(named(planOf(installed(contextOf())))).toEqual([]);
   });

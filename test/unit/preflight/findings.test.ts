@@ -306,6 +306,9 @@ const situations: Readonly<Record<string, Situation>> = {
     ),
   },
   'a name server on the loopback': { facts: { 'w-1': change({ resolvConf: { path: '/etc/resolv.conf', nameservers: ['127.0.0.53'] } }) } },
+  'name servers with IPv6 addresses alone': {
+    facts: { 'w-1': change({ resolvConf: { path: '/etc/resolv.conf', nameservers: ['127.0.0.1', '2001:db8::53'] } }) },
+  },
   'a name server on the loopback, and no CoreDNS': {
     cluster: clusterOf('  addons: { coredns: false }'),
     facts: { 'w-1': change({ resolvConf: { path: '/etc/resolv.conf', nameservers: ['127.0.0.53'] } }) },
