@@ -5,11 +5,11 @@ import { controlPlanes, leasesInEtcd } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import type { Desired, StepId } from '../engine/step.ts';
-import { plannedHosts, stateOf, type Context } from './context/context.ts';
+import { plannedHosts, type Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { ready } from './ready.ts';
 import { rolledOut } from './rollout/index.ts';
-import { isLoaded } from './rollout/turn.ts';
+import { isLoaded, serves } from './rollout/turn.ts';
 import { readyStep, reloadStep, servesStep, trustStep, unitStep } from './steps/step-ids.ts';
 
 export const apiEndpoint: Phase<Context> = {
@@ -66,7 +66,8 @@ function withReload(context: Context): (installation: Installation) => Desired[]
     const { host } = installation;
     const steps = rolledOut(context)(installation);
     const read = steps.filter(({ action }) => action.kind === 'file' && ENDPOINT_READS.includes(action.path)).map(({ id }) => id);
-    if (read.length === 0 || stateOf(context, host).units[API_ENDPOINT_UNIT]?.active !== 'active') return steps;
+    // One whose certificate has ended starts anew, and reads them then.
+    if (read.length === 0 || !serves(context, host, API_ENDPOINT_UNIT)) return steps;
     const reload: Desired = {
       id: reloadStep(host),
       host: host.name,

@@ -3,6 +3,7 @@ import { sh } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { several } from '../base/words.ts';
 import { flanneld } from '../components/flanneld.ts';
+import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { kubelet } from '../components/kubelet.ts';
 import { CONTROL_PLANE_TAINT, controlPlanes, isControlPlane, isNode, KUBECTL, leasesInEtcd, nodeTaints } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -11,7 +12,8 @@ import { stepId, waiting, type Desired, type ScriptAction } from '../engine/step
 import { hasSettings, keysOf, linesOf, NODES_PROBE, nodesFrom, NODES_RECORD, registeredNodes, type NodeSettings } from '../view/nodes.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
 import { untilDone } from './steps/manifests.ts';
-import { apiStep, readmitStep, readyStep, registerStep, unitStep } from './steps/step-ids.ts';
+import { isLoaded } from './rollout/turn.ts';
+import { apiStep, readmitStep, readyStep, registerStep, reloadStep, unitStep } from './steps/step-ids.ts';
 
 /** Last: a node that does not register is explained by the units of its own host, which are waited for before. */
 export const nodes: Phase<Context> = {
@@ -24,7 +26,7 @@ export const nodes: Phase<Context> = {
     if (!observer) return [];
     const registers = planned
       .filter(hasLostItsNode(context))
-      .map((host) => waiting(registerAgain(host), { after: [readmitStep(observer)] }));
+      .map((host) => waiting(registerAgain(host), { after: [apiStep(observer), readmitStep(observer), reloadStep(host)] }));
     const groups = groupAlike(planned.filter(isNode), leftOn(context));
     const settings = groups.map(({ hosts, left }): Desired => ({
       id: stepId(observer.name, 'nodes', hosts[0]!.name),
@@ -46,12 +48,17 @@ export const nodesOfOtherBackends = oncePerContext((context): string[] => {
   return context.cluster.hosts.flatMap(({ name }) => ((nodes?.get(name)?.backend ?? backend) === backend ? [] : [name]));
 });
 
-/** A kubelet registers its node when it starts, and never again; flanneld tells of its lease when it starts, whoever deletes the node afterwards. */
+/**
+ * A kubelet registers its node when it starts, and never again; flanneld tells of its lease when it starts, whoever deletes the node afterwards. API servers that
+ * are all new have data from a backup, which may be older than the node.
+ */
 function hasLostItsNode(context: Context): (host: Host) => boolean {
   const registered = registeredNodes(context);
+  const isRestored = !controlPlanes(context.cluster).some((host) => isLoaded(context, host, `${kubeApiserver.name}.service`));
   return (host) => {
-    if (!isNode(host) || registered === undefined) return false;
+    if (!isNode(host)) return false;
     const runs = (unit: string): boolean => stateOf(context, host).units[unit]?.active === 'active';
+    if (registered === undefined) return isRestored && runs('kubelet.service') && runs('flanneld.service');
     const node = registered.get(host.name);
     if (!node) return runs('kubelet.service');
     return node.unleased && !leasesInEtcd(context.cluster) && runs('flanneld.service');

@@ -9,10 +9,12 @@ import type { Emit } from '../engine/events.ts';
 import type { Phase } from '../engine/phase.ts';
 import { OPERATOR, stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
 import { keptData, peerUrl, RESTORED_FROM, restoredFrom } from '../view/members.ts';
-import { stateOf, type Context } from './context/context.ts';
+import type { Context } from './context/context.ts';
 import { REGISTER } from './nodes.ts';
 import { LOG_BYTES, restoredData, START_API } from './restore.ts';
+import { isLoaded } from './rollout/turn.ts';
 import { installOn } from './steps/install.ts';
+import { RESTART_OWN } from './steps/manifests.ts';
 
 /** The snapshot of a backup, as far as a plan needs it. */
 export interface SnapshotToRestore {
@@ -34,7 +36,6 @@ interface Work {
 }
 
 const SENT = `${DATA}/restore.db`;
-const isLoaded = (context: Context, host: Host, unit: string): boolean => stateOf(context, host).units[unit]?.loaded === true;
 
 /** All members get their data from one snapshot. Nothing is stopped before all of them have it, and the API serves again only when etcd does. */
 export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
@@ -120,7 +121,15 @@ echo ${quote(name)} >${RESTORED_FROM}`,
           needs: members.map((member) => step(member, 'serves')),
         }),
       ),
-      ...cluster.hosts
+      ...servers.slice(0, 1).map((host) =>
+        script(host, 'services', {
+          summary: 'start cluster services anew, which have waited longer each time before they asked for the API again',
+          text: RESTART_OWN,
+          needs: servers.map((server) => step(server, 'api')),
+        }),
+      ),
+      // Where all control planes are new, apply starts their API servers, and then the nodes anew.
+      ...(servers.length === 0 ? [] : cluster.hosts)
         .filter((host) => isNode(host) && isLoaded(context, host, 'kubelet.service') && isLoaded(context, host, 'flanneld.service'))
         .map((host) =>
           script(host, 'node', {

@@ -1,10 +1,9 @@
 import { remove as playbook } from '../../playbooks/remove.ts';
 import { isSlipwayError, SlipwayError } from '../base/errors.ts';
-import { explainUnits } from '../checks/verify/unit-log.ts';
 import { removeHost } from '../config/edit.ts';
-import { readClusterFile, writeClusterFile } from '../config/load.ts';
+import { readClusterFile } from '../config/load.ts';
+import { writeClusterFile } from '../config/replace.ts';
 import type { Finish } from '../engine/pipeline.ts';
-import { explainDrain } from '../phases/steps/drain.ts';
 import type { Removal } from '../phases/remove/removal.ts';
 import { reachFor } from './join.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -23,7 +22,6 @@ export async function remove(open: OpenCluster, { removal, confirm }: RemoveOpti
   const pipeline: VerbPipeline = {
     ...working(open),
     playbook: playbook(removal),
-    explain: (evidence) => explainDrain(evidence) ?? explainUnits(evidence),
     gather: async () => {
       try {
         return await open.gather({ reach });

@@ -1,6 +1,6 @@
 import { access } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { Readable } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import semver from 'semver';
 import { discard as discardPlaybook, restore as playbook, restoreFromBackup } from '../../playbooks/restore.ts';
 import { SNAPSHOT, type Backup, type Manifest } from '../backup/archive.ts';
@@ -8,13 +8,15 @@ import { SlipwayError } from '../base/errors.ts';
 import { sh } from '../base/quote.ts';
 import { etcdMembers } from '../components/topology.ts';
 import type { Cluster } from '../config/cluster.ts';
-import { loadCluster, writeClusterFile } from '../config/load.ts';
+import { loadCluster } from '../config/load.ts';
+import { writeClusterFile } from '../config/replace.ts';
 import { runPipeline, type Finish } from '../engine/pipeline.ts';
-import type { SendParameters } from '../phases/restore-backup.ts';
+import type { SendParameters, SnapshotToRestore } from '../phases/restore-backup.ts';
 import type { RestoreFrom } from '../phases/restore.ts';
 import { bringBackState } from '../pki/state-files.ts';
 import { stateDirectory } from '../pki/state.ts';
 import { RESTORED_FROM } from '../view/members.ts';
+import { snapshotOf, versionsRunning } from '../view/upgrades.ts';
 import { apply } from './apply.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { lockPathOf } from './open/store.ts';
@@ -83,9 +85,58 @@ export function refuseOtherCluster({ name, kubernetes }: Pick<Cluster, 'name' | 
 /** Milliseconds without a byte in either direction. */
 const SILENCE = 10 * 60_000;
 
-/** Gives etcd the data of a backup, and makes of the hosts what the cluster file says. Wherever it was ended, it can be begun again. */
-export async function restoreBackup(open: OpenCluster, { backup, confirm }: { backup: Backup; confirm: Confirm }): Promise<Finish> {
-  const { size, sha256 } = backup.manifest.files.find(({ name }) => name === SNAPSHOT)!;
+/** What etcd had, wherever that is kept. */
+export interface Snapshot extends Pick<SnapshotToRestore, 'size' | 'sha256'> {
+  /** ISO 8601. */
+  taken: string;
+  read(): AsyncIterable<Uint8Array>;
+}
+
+export function snapshotIn({ manifest, snapshot }: Backup): Snapshot {
+  const { size, sha256 } = manifest.files.find(({ name }) => name === SNAPSHOT)!;
+  return { size, sha256, taken: manifest.taken, read: snapshot };
+}
+
+/**
+ * What the last upgrade has saved before it changed anything. Throws RESTORE_NO_SNAPSHOT (refused) where there is none of the version that the cluster has: an
+ * older API server wrote it, and is to read it.
+ */
+export async function snapshotBeforeUpgrade(open: OpenCluster): Promise<Snapshot> {
+  const { context } = await open.gather({ without: 'telling' });
+  const version = versionsRunning(context).at(-1) ?? context.versions.kubernetes;
+  const found = snapshotOf(context, version);
+  if (found === undefined)
+    throw new SlipwayError(`no host has what etcd had before an upgrade from ${version}`, {
+      code: 'RESTORE_NO_SNAPSHOT',
+      category: 'refused',
+      hint: 'slipway upgrade --rollback first takes the cluster back to the version that it had then; slipway restore FILE takes a backup',
+    });
+  const runner = await open.runner(found.host);
+  const { stdout } = await runner.run(sh`stat -c %s ${found.path} && date -u -r ${found.path} +%FT%TZ && sha256sum <${found.path}`, {
+    silentMs: SILENCE,
+  });
+  const [, size, taken, sha256] = /^(\d+)\n(\S+Z)\n([0-9a-f]{64}) /.exec(stdout) ?? [];
+  if (size === undefined)
+    throw new SlipwayError(`${found.path} cannot be read`, {
+      code: 'RESTORE_NO_SNAPSHOT',
+      category: 'refused',
+      where: { host: found.host },
+      hint: 'look at the file and its disk there; slipway restore FILE takes a backup',
+    });
+  const read = (): AsyncIterable<Uint8Array> => {
+    const stream = new PassThrough();
+    runner.run(sh`cat ${found.path}`, { stdout: stream, silentMs: SILENCE }).then(
+      () => stream.end(),
+      (error: unknown) => stream.destroy(error as Error),
+    );
+    return stream;
+  };
+  return { size: Number(size), sha256: sha256!, taken: taken!, read };
+}
+
+/** Gives etcd the data of a snapshot, and makes of the hosts what the cluster file says. Wherever it was ended, it can be begun again. */
+export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: { snapshot: Snapshot; confirm: Confirm }): Promise<Finish> {
+  const { size, sha256 } = snapshot;
   const pipeline = applying(open, { confirm, playbook: restoreFromBackup({ size, sha256, run: open.lock.run }) });
   const finish = await runPipeline({
     ...pipeline,
@@ -106,7 +157,7 @@ export async function restoreBackup(open: OpenCluster, { backup, confirm }: { ba
 
   async function send({ runner }: OpenCluster, { host, path }: SendParameters): Promise<void> {
     const script = sh`umask 077\ncat >${path}\n[ "$(sha256sum <${path})" = ${`${sha256}  -`} ]`;
-    const { code, stderr } = await (await runner(host)).run(script, { stdin: Readable.from(backup.snapshot()), silentMs: SILENCE });
+    const { code, stderr } = await (await runner(host)).run(script, { stdin: Readable.from(snapshot.read()), silentMs: SILENCE });
     if (code === 0) return;
     throw new SlipwayError(`the snapshot did not arrive whole on ${host}`, {
       code: 'RESTORE_NOT_SENT',

@@ -1,9 +1,10 @@
 import { explainUnits } from '../checks/verify/unit-log.ts';
-import { writeClusterFile } from '../config/load.ts';
+import { writeClusterFile } from '../config/replace.ts';
 import type { Diffs } from '../engine/current.ts';
 import { runPipeline, type Finish, type Pipeline } from '../engine/pipeline.ts';
 import type { Plan } from '../engine/plan.ts';
 import type { Context } from '../phases/context/context.ts';
+import { explainDrain } from '../phases/steps/drain.ts';
 import { operator } from '../phases/context/operator.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { noteDebts } from './owed.ts';
@@ -28,7 +29,7 @@ export function working(open: OpenCluster): Pick<VerbPipeline, 'by' | 'runner' |
   return {
     ...{ by: open, runner, lock, emit, stop },
     operator: ({ context }) => operator({ store: open.store, state: open.state, context }),
-    explain: explainUnits,
+    explain: (evidence) => explainDrain(evidence) ?? explainUnits(evidence),
   };
 }
 

@@ -17,13 +17,23 @@ export interface Way {
   to: string;
 }
 
-const waysBegun = ({ cluster, states }: Observed): Way[] =>
-  cluster.hosts
-    .flatMap(({ name }) => (states[name]?.probes[UPGRADES_PROBE.name] ?? '').split('\n'))
-    .flatMap((line) => {
+/** Where its snapshot is. */
+interface Snapshot extends Way {
+  host: string;
+  path: string;
+}
+
+const snapshots = ({ cluster, states }: Observed): Snapshot[] =>
+  cluster.hosts.flatMap(({ name: host }) =>
+    (states[host]?.probes[UPGRADES_PROBE.name] ?? '').split('\n').flatMap((line) => {
       const [, from, to] = /^(\d+\.\d+\.\d+)-to-(\d+\.\d+\.\d+)\.db$/.exec(line) ?? [];
-      return from === undefined ? [] : [{ from, to: to! }];
-    });
+      return from === undefined ? [] : [{ from, to: to!, host, path: `${SNAPSHOTS}/${line}` }];
+    }),
+  );
+
+/** What was saved when a cluster of this version was about to get a newer one; undefined: nothing of that is left. */
+export const snapshotOf = (observed: Observed, version: string): Snapshot | undefined =>
+  snapshots(observed).findLast(({ from, to }) => from === version && semver.gt(to, from));
 
 /** The versions that API servers and kubelets run, in ascending order. Several: an upgrade was stopped, or went on without a host. */
 export const versionsRunning = (observed: Observed): string[] =>
@@ -38,7 +48,7 @@ export const versionsRunning = (observed: Observed): string[] =>
 export function versionBefore(observed: Observed, noted: string): string | undefined {
   const newest = versionsRunning(observed).at(-1);
   if (newest === undefined) return undefined;
-  const last = waysBegun(observed).filter(({ to }) => to === newest);
+  const last = snapshots(observed).filter(({ to }) => to === newest);
   if (last.some(({ from }) => semver.gt(from, newest))) return newest;
   return last[0]?.from ?? (semver.lt(noted, newest) ? noted : undefined);
 }

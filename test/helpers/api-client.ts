@@ -33,11 +33,15 @@ export async function installClient(lab: TestLab, host: string): Promise<void> {
   );
 }
 
-/** Starts a client of each mode, and resolves when they are under way; `end` ends them and tells what they saw, in the order of MODES. */
-export async function startClients(lab: TestLab, host: string): Promise<{ end(): Promise<Outcome[]> }> {
+/**
+ * Starts a client of each mode, or one that asks a Service at its address, and resolves when they are under way; `end` ends them and tells what they saw, in the
+ * order of MODES.
+ */
+export async function startClients(lab: TestLab, host: string, service?: string): Promise<{ end(): Promise<Outcome[]> }> {
+  const modes = service === undefined ? MODES : ['service'];
   await lab.on(host, 'rm -f /root/client/end*');
-  const clients = MODES.map((mode) => lab.on(host, `python3 /root/client/client.py ${mode} ha-${mode} /root/client/end`));
-  await lab.on(host, MODES.map((mode) => `until [ -e /root/client/end.ha-${mode} ]; do sleep 0.1; done`).join('; '));
+  const clients = modes.map((mode) => lab.on(host, `python3 /root/client/client.py ${mode} ha-${mode} /root/client/end ${service ?? ''}`));
+  await lab.on(host, modes.map((mode) => `until [ -e /root/client/end.ha-${mode} ]; do sleep 0.1; done`).join('; '));
   return {
     end: async () => {
       await lab.on(host, 'touch /root/client/end');

@@ -31,7 +31,8 @@ export interface Breakage {
   evidence?: RegExp;
 }
 
-const quota = (bytes: string): string =>
+/** Shell text that gives etcd another quota. */
+export const quota = (bytes: string): string =>
   `sed -i "s/--quota-backend-bytes=[0-9]*/--quota-backend-bytes=${bytes}/" /usr/lib/systemd/system/etcd.service; systemctl daemon-reload; systemctl restart etcd`;
 
 const apiServer = (change: string, file: string): string =>

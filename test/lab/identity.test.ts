@@ -6,11 +6,7 @@ import { authorities } from '../../src/pki/types.ts';
 import { openState } from '../../src/pki/state.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
 import type { Finished, TestLab } from '../helpers/lab.ts';
-
-/** What a refused command must not have written, on a host of a running cluster. */
-const WRITTEN = "find /etc /opt/slipway /usr/local /usr/lib/systemd /var/lib/slipway -xdev -newer /run/mark -not -path '/etc/cni/net.d*'";
-const STARTED =
-  "systemctl show -p Id,MainPID,ActiveEnterTimestampMonotonic etcd kube-apiserver kubelet kube-proxy flanneld containerd | paste -sd' '";
+import { refused as refusedOn } from '../helpers/refused.ts';
 
 describe('a cluster and what belongs to it', () => {
   let lab: TestLab;
@@ -25,22 +21,11 @@ describe('a cluster and what belongs to it', () => {
     text = await readFile(clusterFile, 'utf8');
     state = join(lab.directory, `${lab.name}.state`);
   });
-  beforeEach(async () => {
-    await writeFile(clusterFile, text);
-    await lab.everywhere('touch /run/mark');
-  });
+  beforeEach(() => writeFile(clusterFile, text));
   afterAll(() => lab.down());
 
-  /** Runs them all; none may write anything or restart a unit on any host. */
-  async function refused(code: string, commands: readonly string[], directory = lab.directory, exits = 5): Promise<void> {
-    const before = await lab.everywhere(STARTED);
-    for (const command of commands) {
-      const { exitCode, stderr } = await lab.slipway(...command.split(' '), '-f', join(directory, 'cluster.yaml'));
-      expect([command, exitCode, stderr]).toEqual([command, exits, expect.stringContaining(`[${code}]`)]);
-    }
-    expect(await lab.everywhere(WRITTEN)).toEqual({ 'cp-1': '', 'w-1': '' });
-    expect(await lab.everywhere(STARTED)).toEqual(before);
-  }
+  const refused = (code: string, commands: readonly string[], directory = lab.directory, exits = 5): Promise<void> =>
+    refusedOn(lab, commands, { code, directory, exits });
 
   const everyVerb = (): string[] => [
     'plan',

@@ -102,10 +102,13 @@ describe('a cluster that lost hosts for good', () => {
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
   });
 
-  test('writes a backup with a passphrase, and leaves nothing of it on the host', async () => {
-    const env = { SLIPWAY_BACKUP_PASSPHRASE: 'correct horse battery staple' };
-    const made = await slipwayIn(lab.directory, ['backup', '--output', 'passphrase.backup'], { env });
-    expect([made.exitCode, made.stderr]).toEqual([0, expect.stringContaining('passphrase.backup has ')]);
+  test('goes on with its keys encrypted here, and writes a backup behind a passphrase that leaves nothing on the host', async () => {
+    Object.assign(lab.env, {
+      SLIPWAY_STATE_PASSPHRASE: 'staple battery horse correct',
+      SLIPWAY_BACKUP_PASSPHRASE: 'correct horse battery staple',
+    });
+    await lab.ok('state', 'encrypt');
+    expect((await lab.ok('backup', '--output', 'passphrase.backup')).stderr).toContain('passphrase.backup has ');
     expect(await lab.on('cp-1', 'ls /var/lib/etcd')).not.toContain('backup');
   });
 

@@ -1,7 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { kubernetesVersions } from '../../src/artifacts/catalogue.ts';
+import { keptImage, kubernetesVersions } from '../../src/artifacts/catalogue.ts';
+import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { DEFAULT_KUBERNETES_VERSION as NEW } from '../../src/config/schema.ts';
 import { killedAt, whenDone } from '../helpers/apply.ts';
 import { EXITS, mend, spoil } from '../helpers/bad-binary.ts';
@@ -9,6 +10,18 @@ import { testLab, type TestLab } from '../helpers/lab.ts';
 
 const minorOf = (version: string): number => Number(version.split('.')[1]);
 const OLD = kubernetesVersions.findLast((version) => minorOf(version) === minorOf(NEW) - 1)!;
+
+/** What an upgrade would get stuck at: on the control plane, from which pods can move to the worker. */
+function stuck(): string {
+  const spec = `{ nodeName: cp-1, tolerations: [{ operator: Exists }], terminationGracePeriodSeconds: 0, volumes: [{ name: scratch, emptyDir: {} }], containers: [{ name: pause, image: '${keptImage('image-pause')}' }] }`;
+  const rule = '{ apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods] }';
+  return [
+    `{ apiVersion: apps/v1, kind: Deployment, metadata: { name: held }, spec: { selector: { matchLabels: { app: held } }, template: { metadata: { labels: { app: held } }, spec: ${spec} } } }`,
+    '{ apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: { name: held }, spec: { minAvailable: 1, selector: { matchLabels: { app: held } } } }',
+    `{ apiVersion: v1, kind: Pod, metadata: { name: alone }, spec: ${spec} }`,
+    `{ apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: { name: gate }, webhooks: [{ name: gate.example.com, failurePolicy: Fail, sideEffects: None, admissionReviewVersions: [v1], clientConfig: { service: { namespace: default, name: gate } }, namespaceSelector: { matchLabels: { gate: 'yes' } }, rules: [${rule}] }] }`,
+  ].join('\n---\n');
+}
 
 describe('an upgrade that was killed when the control plane had had its turn', () => {
   let lab: TestLab;
@@ -30,6 +43,30 @@ describe('an upgrade that was killed when the control plane had had its turn', (
       `get node/cp-1 node/w-1 namespace/default namespace/kube-system service/kubernetes secret/kept -o jsonpath='{range .items[*]}{.metadata.uid} {.data.word}{"\\n"}{end}'`,
     );
   const versions = (): Promise<string> => lab.kubectl("get nodes -o jsonpath='{.items[*].status.nodeInfo.kubeletVersion}'");
+
+  test('was refused with nothing touched while it would have got stuck, and said at what', async () => {
+    const manifest = `-f - <<'END'\n${stuck()}\nEND`;
+    await lab.kubectl(`apply ${manifest}`);
+    await lab.kubectl('wait --for=condition=Ready pod/alone --timeout=60s');
+    await lab.kubectl("wait --for=jsonpath='{.status.currentHealthy}'=1 pdb/held --timeout=60s");
+    await lab.on('cp-1', `${LOCAL_ETCDCTL} put /registry/workloads/default/old scheduling.k8s.io/v1alpha2`);
+    const ours = (): Promise<Record<string, string>> =>
+      lab.everywhere('ls /opt/slipway/*; find /var/lib/slipway -type f -exec sha256sum {} +');
+    const untouched = await ours();
+    const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes');
+    expect([exitCode, ...new Set(stderr.match(/UPGRADE_[A-Z_]+/g))]).toEqual([
+      5,
+      'UPGRADE_BUDGETS',
+      'UPGRADE_LONE_PODS',
+      'UPGRADE_WEBHOOKS',
+      'UPGRADE_STORED_VERSIONS',
+    ]);
+    expect(stderr).toMatch(/emptyDir volumes is lost when its pod moves: default\/alone and default\/held-/);
+    expect(stderr).not.toContain('nobody could tell');
+    expect(await ours()).toEqual(untouched);
+    await lab.on('cp-1', `${LOCAL_ETCDCTL} del /registry/workloads/default/old`);
+    await lab.kubectl(`delete ${manifest}`);
+  });
 
   test('leaves a cluster whose status says so, and whose hosts are mended at the versions that they have', async () => {
     expect(await killedAt(lab, ['upgrade', '--to', NEW, '--yes'], whenDone('cp-1/kube-apiserver/serves'))).toBe('SIGKILL');
@@ -65,6 +102,15 @@ describe('an upgrade that was killed when the control plane had had its turn', (
     expect([await versions(), await objects()]).toEqual([`v${OLD} v${OLD}`, before]);
     expect(JSON.parse(await lab.kubectl('version -o json'))).toMatchObject({ serverVersion: { gitVersion: `v${OLD}` } });
     expect(await readFile(file, 'utf8')).toContain(`version: ${OLD}`);
+    expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
+  });
+
+  test('gets back the data that it had before the upgrade, when somebody asks for them', async () => {
+    await lab.kubectl('create configmap later');
+    const { stderr } = await lab.ok('restore', '--before-upgrade', '--confirm', lab.name);
+    expect(stderr).toContain('and works');
+    expect([await versions(), await objects()]).toEqual([`v${OLD} v${OLD}`, before]);
+    expect(await lab.kubectl('get configmap later --ignore-not-found')).toBe('');
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
   });
 });

@@ -6,17 +6,21 @@ import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { killedAt, whenDone } from '../helpers/apply.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
+import { refused } from '../helpers/refused.ts';
 
 const SERVERS = ['cp-1', 'cp-2', 'cp-3'];
 
+const PASSPHRASE = 'correct horse battery staple';
+
 describe('backups of three control planes', () => {
   let lab: TestLab;
+  let clusterFile: string;
   beforeAll(async () => {
-    const env = { SLIPWAY_BACKUP_PASSPHRASE: 'correct horse battery staple' };
+    const env = { SLIPWAY_BACKUP_PASSPHRASE: PASSPHRASE };
     lab = await testLab('soak-backup', { hosts: 3, controlPlanes: 3, env });
     const identity = await generateX25519Identity();
     await writeFile(join(lab.directory, 'key.txt'), `${identity}\n`);
-    const clusterFile = join(lab.directory, 'cluster.yaml');
+    clusterFile = join(lab.directory, 'cluster.yaml');
     const backup = `  backup: { recipients: [${await identityToRecipient(identity)}], to: [/var/backups/slipway, /srv/backup], keep: 2 }\n`;
     await writeFile(clusterFile, `${(await readFile(clusterFile, 'utf8')).trimEnd()}\n${backup}`);
     await lab.ok('apply', '--yes');
@@ -64,6 +68,27 @@ describe('backups of three control planes', () => {
     expect(killed).toBe('SIGKILL');
     await lab.everywhere("timeout 120 sh -c 'while [ -e /var/lib/etcd/backup ]; do sleep 0.2; done'");
     await lab.ok('backup', '--output', 'next.backup');
+  });
+
+  test('that do not fit are refused before a host is touched, and one that does without the name of the cluster', async () => {
+    const text = await readFile(clusterFile, 'utf8');
+    const bytes = await readFile(join(lab.directory, 'next.backup'));
+    await writeFile(join(lab.directory, 'cut.backup'), bytes.subarray(0, -1));
+    bytes[bytes.length >> 1]! ^= 1;
+    await writeFile(join(lab.directory, 'flipped.backup'), bytes);
+    const [cut, flipped, whole] = ['cut', 'flipped', 'next'].map((file) => `restore ${join(lab.directory, file)}.backup`);
+    const named = `--confirm ${lab.name}`;
+    await refused(lab, [`${cut} ${named}`, `${flipped} ${named}`], { code: 'BACKUP_DAMAGED' });
+    await refused(lab, [`${whole} --yes`], { code: 'CONFIRMATION_NEEDED', exits: 3 });
+    await refused(lab, [`${whole} --confirm ${lab.name}s`], { code: 'CONFIRMATION_WRONG', exits: 3 });
+    Object.assign(lab.env, { SLIPWAY_BACKUP_PASSPHRASE: 'another' });
+    await refused(lab, [`${whole} ${named}`], { code: 'BACKUP_KEY_WRONG', exits: 3 });
+    Object.assign(lab.env, { SLIPWAY_BACKUP_PASSPHRASE: PASSPHRASE });
+    await writeFile(clusterFile, text.replace(/^spec:\n/m, '$&  kubernetes: { version: 1.36.3 }\n'));
+    await refused(lab, [`${whole} ${named}`], { code: 'BACKUP_OTHER_VERSION' });
+    await writeFile(clusterFile, text.replace(/(metadata: \{ name: )[\w-]+/, '$1other'));
+    await refused(lab, [`${whole} ${named}`], { code: 'BACKUP_FOREIGN' });
+    await writeFile(clusterFile, text);
   });
 
   test('are restored twice, the first time by a run that was killed', async () => {

@@ -14,6 +14,8 @@ import { slipwayBin, slipwayIn, testLab, type TestLab } from '../helpers/lab.ts'
 const hosts = ['cp-1', 'cp-2', 'cp-3', 'w-1'];
 /** When every unit of ours was started. */
 const STARTED = "systemctl show -p Id,ActiveEnterTimestampMonotonic 'kube*' 'etcd.service' 'flanneld*' 'slipway*' containerd.service";
+/** The keys that values in etcd name. */
+const KEYS = `${ETCDCTL} get --prefix /registry --print-value-only | grep -ao '^k8s:enc:secretbox:v1:[^:]*' | sort -u`;
 
 describe('the certificates of a cluster', () => {
   let lab: TestLab;
@@ -32,11 +34,29 @@ describe('the certificates of a cluster', () => {
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
   });
 
-  test('that have all ended while it was switched off are renewed, and it is back', async () => {
-    // Issued by an operator whose clock is a year behind.
-    const past = `data:text/javascript,${encodeURIComponent('const now = Date.now; Date.now = () => now() - 366 * 864e5;')}`;
+  /** All hosts have certificates from an operator whose clock is so many days behind, and kubelets nothing that they have renewed since. */
+  async function issuedAgo(days: number): Promise<void> {
+    const past = `data:text/javascript,${encodeURIComponent(`const now = Date.now; Date.now = () => now() - ${days} * 864e5;`)}`;
     await slipwayIn(lab.directory, ['certs', 'renew', '--yes', '--skip-check', 'clock'], { env: { NODE_OPTIONS: `--import=${past}` } });
     await lab.everywhere(`mkdir -p ${dirname(KUBELET_IDENTITY)} && cat ${PKI}/kubelet.crt ${PKI}/kubelet.key >${KUBELET_IDENTITY}`);
+  }
+
+  test('that end in a few days are renewed by apply without a restart, and those of kubelets by themselves', async () => {
+    // A year less up to thirty days: the first has a day left.
+    await issuedAgo(334);
+    expect((await lab.slipway('certs', 'status')).exitCode).toBe(2);
+    const lasts = `openssl x509 -noout -checkend ${200 * 86_400} -in ${KUBELET_IDENTITY}`;
+    await lab.everywhere(`! ${lasts} && systemctl restart kubelet && timeout 120 sh -c 'until ${lasts}; do sleep 1; done'`);
+    const [before, old] = [await lab.everywhere(STARTED), await lab.everywhere(`sha256sum ${PKI}/*.crt`)];
+    await lab.ok('apply', '--yes');
+    expect(await lab.everywhere(STARTED)).toEqual(before);
+    expect(await lab.everywhere(`sha256sum ${PKI}/*.crt`)).not.toEqual(old);
+    expect((await lab.slipway('certs', 'status')).exitCode).toBe(0);
+    expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
+  });
+
+  test('that have all ended while it was switched off are renewed, and it is back', async () => {
+    await issuedAgo(366);
     for (const host of hosts) await powerOff({ name: lab.name, host });
     for (const host of hosts) await powerOn({ name: lab.name, host });
     const { stdout } = await lab.slipway('certs', 'status', '-o', 'json');
@@ -79,6 +99,8 @@ describe('authorities and keys', () => {
 
   /** What clients missed while a command ran. */
   async function missed(...args: string[]): Promise<unknown[]> {
+    // They have started just before, and read once whom to believe: who has not done so for two rotations knows nobody any more.
+    await lab.on('w-1', `cp ${PKI}/ca.crt /root/client/ca.crt`);
     const clients = await startClients(lab, 'w-1');
     const begun = Date.now();
     await lab.ok(...args, '--yes');
@@ -86,7 +108,7 @@ describe('authorities and keys', () => {
     const outcomes = await clients.end();
     for (const [i, { requests, failed, gap }] of outcomes.entries())
       process.stderr.write(
-        `${args.join(' ')} (${took} s), ${MODES[i]} connections: ${failed.length} of ${requests} requests failed, longest gap ${gap.toFixed(1)} s\n`,
+        `${args.join(' ')} (${took} s), ${MODES[i]} connections: ${failed.length} of ${requests} requests failed, longest gap ${gap.toFixed(1)} s ${JSON.stringify(failed.slice(0, 3))}\n`,
       );
     return outcomes.flatMap(({ failed }) => failed);
   }
@@ -104,8 +126,7 @@ describe('authorities and keys', () => {
 
   test('of Secrets and tokens are replaced; etcd has no value of the old key', async () => {
     expect(await missed('secrets', 'rotate')).toEqual([]);
-    const keys = `${ETCDCTL} get --prefix /registry --print-value-only | grep -ao '^k8s:enc:secretbox:v1:[^:]*' | sort -u`;
-    expect(await lab.on('cp-1', keys)).toBe('k8s:enc:secretbox:v1:key-2');
+    expect(await lab.on('cp-1', KEYS)).toBe('k8s:enc:secretbox:v1:key-2');
     await lab.ok('verify');
   });
 

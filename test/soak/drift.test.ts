@@ -1,4 +1,7 @@
-import { afterAll, beforeAll, test } from '@jest/globals';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
+import { KUBECTL } from '../../src/components/topology.ts';
+import { quota } from '../helpers/breakages.ts';
 import { mended, ROUNDS } from '../helpers/hands.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
 import type { TestLab } from '../helpers/lab.ts';
@@ -8,5 +11,14 @@ beforeAll(async () => {
   lab = await installedLab('trio');
 });
 afterAll(() => lab.down());
+
+test('an etcd that has run out of space takes writes again', async () => {
+  // Who has made room has not told it yet.
+  await lab.on('cp-1', `${quota('65536')}; ${LOCAL_ETCDCTL} put /full yes 2>&1 | grep 'space exceeded'; ${quota('8589934592')}`);
+  await lab.on('cp-1', `timeout 60 sh -c "until ${KUBECTL} create configmap later 2>&1 | grep 'space exceeded'; do sleep 0.5; done"`);
+  await lab.ok('repair', '--yes');
+  await lab.kubectl('create configmap later');
+  expect((await lab.ok('status', '--drift')).stdout).toContain('No drift');
+});
 
 test.each(ROUNDS)('every file, link and directory of a control plane and a worker is mended: %s', (_, hands) => mended(lab, hands));

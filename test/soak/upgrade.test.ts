@@ -12,8 +12,8 @@ const minorOf = (version: string): number => Number(version.split('.')[1]);
 const OLD = kubernetesVersions.findLast((version) => minorOf(version) === minorOf(NEW) - 1)!;
 const OLDER = kubernetesVersions.findLast((version) => minorOf(version) === minorOf(NEW) - 2)!;
 
-/** Two pods on different nodes, of which one may always be away. */
-const WEB = `{ apiVersion: apps/v1, kind: Deployment, metadata: { name: web }, spec: { replicas: 2, selector: { matchLabels: { app: web } }, template: { metadata: { labels: { app: web } }, spec: { containers: [{ name: web, image: '${keptImage('image-coredns')}', args: [-dns.port=8080], readinessProbe: { tcpSocket: { port: 8080 } } }] } } } }
+/** Two pods, of which one may always be away. They may go to control planes: with one worker dead there is no other place while the last one is drained. */
+const WEB = `{ apiVersion: apps/v1, kind: Deployment, metadata: { name: web }, spec: { replicas: 2, selector: { matchLabels: { app: web } }, template: { metadata: { labels: { app: web } }, spec: { tolerations: [{ key: node-role.kubernetes.io/control-plane }], containers: [{ name: web, image: '${keptImage('image-coredns')}', args: [-dns.port=8080], readinessProbe: { tcpSocket: { port: 8080 } } }] } } } }
 ---
 { apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: { name: web }, spec: { maxUnavailable: 1, selector: { matchLabels: { app: web } } } }`;
 
@@ -79,6 +79,8 @@ describe('a cluster of the minor before', () => {
 
   test('is taken to the next one without a worker that is dead, which follows when it is back', async () => {
     await powerOff({ name: lab.name, host: 'w-2' });
+    // Until the API has noticed, pods are sent there too.
+    await lab.kubectl('wait --for=condition=Ready=Unknown node/w-2 --timeout=120s');
     await watched('an upgrade without w-2', async () => {
       await lab.ok('upgrade', '--to', NEW, '--yes', '--skip-unreachable');
     });

@@ -1,21 +1,32 @@
-import { KUBECTL } from '../../components/topology.ts';
+import { groupBy } from '../../base/group.ts';
+import { several } from '../../base/words.ts';
+import { HELD_PODS, heldPods } from '../../view/held-pods.ts';
 import { finding, type UpgradeCheck } from './rehearsal.ts';
 
-/** A budget that wants all pods that there are lets none go, whoever waits how long. */
+/** A budget that wants all pods that there are lets none go, whoever waits how long; one whose pods are not all healthy may still come to it. */
 export const budgets: UpgradeCheck = {
   id: 'budgets',
   title: 'Disruption budgets let pods leave their nodes',
-  probe: `${KUBECTL} --request-timeout=10s get poddisruptionbudgets -A -o go-template='{{range .items}}{{with .status}}{{.desiredHealthy}} {{.expectedPods}}{{end}} {{.metadata.namespace}}/{{.metadata.name}}{{"\\n"}}{{end}}'`,
-  run: ({ drained, told }) =>
-    told.flatMap((line) => {
-      const [, wanted, there, name] = /^(\d+) (\d+) (\S+)$/.exec(line) ?? [];
-      if (drained.length === 0 || Number(there ?? 0) === 0 || Number(wanted) < Number(there)) return [];
-      return [
-        finding(
-          'error',
-          `the disruption budget ${name!} wants ${wanted!} healthy pods, and there are ${there!}: none of them can leave its node`,
-          'run one pod more, or let one be away (maxUnavailable: 1)',
-        ),
-      ];
-    }),
+  probe: `${HELD_PODS}s_held`,
+  run({ drained, told }) {
+    const held = heldPods(told).filter(({ node }) => drained.includes(node));
+    return [...groupBy(held, ({ budget }) => budget)].map(([budget, pods]) => {
+      const { wanted, healthy, counted } = pods[0]!;
+      const stay = `${several(
+        pods.map(({ pod, node }) => `${pod} on ${node}`),
+        'pods',
+      )} cannot leave`;
+      return wanted >= counted
+        ? finding(
+            'error',
+            `the disruption budget ${budget} wants ${wanted} healthy pods, and there are never more than ${counted}: ${stay}`,
+            'run one pod more, or let one be away (maxUnavailable: 1)',
+          )
+        : finding(
+            'warning',
+            `the disruption budget ${budget} wants ${wanted} healthy pods, and of ${counted} there are ${healthy} now: ${stay} before there are more`,
+            'the upgrade waits for them when their node has its turn, as long as --drain-timeout says: look why the others are not ready',
+          );
+    });
+  },
 };

@@ -4,6 +4,7 @@ import { localFiles } from './local-files.ts';
 import { lonePods } from './lone-pods.ts';
 import { members } from './members.ts';
 import type { UpgradeCheck } from './rehearsal.ts';
+import { nodes } from './nodes.ts';
 import { removedApis } from './removed-apis.ts';
 import { room } from './room.ts';
 import { storedVersions } from './stored-versions.ts';
@@ -12,6 +13,7 @@ import { webhooks } from './webhooks.ts';
 /** What is looked at before an upgrade is proposed to anybody, in the order in which it is told. */
 export const upgradeChecks: readonly UpgradeCheck[] = [
   members,
+  nodes,
   room,
   budgets,
   lonePods,

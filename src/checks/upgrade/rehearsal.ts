@@ -11,7 +11,9 @@ export interface Rehearsal extends Observed {
   facts: Readonly<Record<string, Facts>>;
   /** The version of Kubernetes that the cluster is to have. */
   to: string;
-  /** Hosts that do not have all bytes of it yet. */
+  /** Hosts that the upgrade goes to. */
+  planned: readonly Host[];
+  /** Those that do not have all bytes of it yet. */
   awaiting: readonly Host[];
   /** Names of the nodes whose pods are to move elsewhere. */
   drained: readonly string[];

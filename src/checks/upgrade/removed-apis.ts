@@ -10,7 +10,7 @@ import { finding, type UpgradeCheck } from './rehearsal.ts';
  */
 const PROBE = `${KUBECTL} --request-timeout=10s get --raw /metrics | grep '^apiserver_requested_deprecated_apis{'
 s_log=$(sed -n 's/.*--audit-log-path=\\([^ "]*\\).*/\\1/p' ${UNITS}/kube-apiserver.service)
-LC_ALL=C timeout 30 grep -hF '"k8s.io/removed-release":' "\${s_log%.log}"*.log | awk '
+LC_ALL=C timeout 30 grep -shF '"k8s.io/removed-release":' "\${s_log%.log}"*.log | awk '
 function field(text, name) { return match(text, "\\"" name "\\":\\"[^\\"]*\\"") ? substr(text, RSTART + length(name) + 4, RLENGTH - length(name) - 5) : "" }
 {
   asked = substr($0, index($0, "\\"objectRef\\":"))

@@ -140,7 +140,8 @@ export const commands: readonly CommandSpec[] = [
       { flags: '--to <version>', description: 'default: the newest patch of the running minor, else of the next one' },
       { flags: '--plan', description: 'only look: what stands in the way, and every step in its order', default: false },
       { flags: '--rollback', description: 'back to the version that the cluster had before its last upgrade', default: false },
-      { flags: '--drain-timeout <seconds>', description: 'how long pods may take to leave a node', default: '300' },
+      // Pods that were to take their place may be on a node that has just died: Kubernetes gives them up after 350 s.
+      { flags: '--drain-timeout <seconds>', description: 'how long pods may take to leave a node', default: '420' },
       {
         flags: '--force',
         description: 'delete pods without a controller too, do not ask disruption budgets, and go on where it may get stuck',
@@ -248,13 +249,23 @@ export const commands: readonly CommandSpec[] = [
     documents: ['Run'],
     options: [
       { flags: '--identity <file>', description: 'the private key of age that opens the backup' },
+      {
+        flags: '--before-upgrade',
+        description: 'no backup: what the last upgrade has saved; after slipway upgrade --rollback',
+        default: false,
+      },
       { flags: '--from-member <host>', description: 'no backup: the host whose etcd is left' },
       { flags: '--others-are-gone', description: 'the other members that cannot be reached will never come back', default: false },
       { flags: '--discard', description: 'only delete the data that earlier restores have put aside', default: false },
       { flags: '--confirm <name>', description: 'the cluster’s name, where nobody can be asked for it' },
       yes,
     ],
-    examples: ['slipway restore prod.backup', 'slipway restore --from-member cp-2', 'slipway restore --discard'],
+    examples: [
+      'slipway restore prod.backup',
+      'slipway restore --before-upgrade',
+      'slipway restore --from-member cp-2',
+      'slipway restore --discard',
+    ],
     load: async () => (await import('./restore.ts')).restore,
   },
   {

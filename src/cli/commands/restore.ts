@@ -2,7 +2,15 @@ import { readBackup, type Backup } from '../../backup/archive.ts';
 import { wantsPassphrase } from '../../backup/encryption.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { isEtcdMember } from '../../components/topology.ts';
-import { bringBackFiles, discard, restore as restoreFrom, restoreBackup } from '../../verbs/restore.ts';
+import {
+  bringBackFiles,
+  discard,
+  restore as restoreFrom,
+  restoreSnapshot,
+  snapshotBeforeUpgrade,
+  snapshotIn,
+  type Snapshot,
+} from '../../verbs/restore.ts';
 import type { Confirm } from '../../verbs/run.ts';
 import { askKeys } from '../ask/backup-keys.ts';
 import { confirmByName, refuseWrongName } from '../ask/confirm-name.ts';
@@ -22,18 +30,24 @@ interface Call {
   name: string | undefined;
 }
 
-/** Brings etcd back, from a backup or from the one member that is left of it, after the cluster's name was typed. */
+/** Brings etcd back, from a backup, from what an upgrade has saved or from the one member that is left of it, after the cluster's name was typed. */
 export const restore: Handler = async ({ args: [file], options: given }, io) => {
   const call: Call = { options: globalOptions(given), io, name: given['confirm'] as string | undefined };
   const member = given['fromMember'] as string | undefined;
-  const ways = [file, member, given['discard'] === true ? 'discard' : undefined].filter((way) => way !== undefined);
+  const [beforeUpgrade, discards] = [given['beforeUpgrade'] === true, given['discard'] === true];
+  const ways = [file !== undefined, member !== undefined, beforeUpgrade, discards].filter(Boolean);
   if (ways.length !== 1)
-    throw new SlipwayError(ways.length === 0 ? 'restore from what?' : 'only one of a backup, --from-member and --discard can be meant', {
-      code: 'OPTION_INVALID',
-      category: 'usage',
-      hint: 'slipway restore FILE, with what slipway backup has written; or slipway restore --from-member HOST, with the host whose etcd is left',
-    });
+    throw new SlipwayError(
+      ways.length === 0 ? 'restore from what?' : 'only one of a backup, --before-upgrade, --from-member and --discard can be meant',
+      {
+        code: 'OPTION_INVALID',
+        category: 'usage',
+        hint: 'slipway restore FILE, with what slipway backup has written; or slipway restore --from-member HOST, with the host whose etcd is left',
+      },
+    );
   if (file !== undefined) return fromBackup(await openBackup(file, { ...call, identity: given['identity'] as string | undefined }), call);
+  if (beforeUpgrade)
+    return withSession('restore', call, async (session) => fromSnapshot(session, { snapshot: await snapshotBeforeUpgrade(session), call }));
   return member === undefined ? discardKept(call) : fromMember({ member, othersAreGone: given['othersAreGone'] === true }, call);
 };
 
@@ -42,20 +56,24 @@ const openBackup = async (file: string, call: Call & { identity: string | undefi
 
 async function fromBackup(backup: Backup, call: Call): Promise<number> {
   const { options, io, name } = call;
-  const { cluster, taken } = backup.manifest;
+  const { cluster } = backup.manifest;
   refuseWrongName(cluster, name);
   const written = await bringBackFiles(options.file, backup);
   if (written.length > 0) io.stderr.write(`From the backup: ${written.join(', ')}\n`);
-  return withSession('restore', { options, io }, async (session) => {
-    const confirm = confirming(session, call, `Everything that ${cluster} was told since ${taken} will be gone.`);
-    const finish = await restoreBackup(session, { backup, confirm });
-    return ending(session, { finish, options, io }, (took) =>
-      done(took, [
-        `${cluster} is as it was at ${taken}, and works.`,
-        'Data that etcd had there before are kept, in /var/lib/etcd/before-restore-*: slipway restore --discard deletes them.',
-      ]),
-    );
-  });
+  return withSession('restore', { options, io }, (session) => fromSnapshot(session, { snapshot: snapshotIn(backup), call }));
+}
+
+async function fromSnapshot(session: CommandSession, { snapshot, call }: { snapshot: Snapshot; call: Call }): Promise<number> {
+  const { name } = session.cluster;
+  refuseWrongName(name, call.name);
+  const confirm = confirming(session, call, `Everything that ${name} was told since ${snapshot.taken} will be gone.`);
+  const finish = await restoreSnapshot(session, { snapshot, confirm });
+  return ending(session, { finish, options: call.options, io: call.io }, (took) =>
+    done(took, [
+      `${name} is as it was at ${snapshot.taken}, and works.`,
+      'Data that etcd had there before are kept, in /var/lib/etcd/before-restore-*: slipway restore --discard deletes them.',
+    ]),
+  );
 }
 
 async function fromMember(from: { member: string; othersAreGone: boolean }, call: Call): Promise<number> {

@@ -2,7 +2,9 @@ import semver from 'semver';
 import { componentVersions, filesOf, kubernetesVersions, type ComponentVersions } from '../../artifacts/catalogue.ts';
 import type { Architecture, Artefact } from '../../artifacts/types.ts';
 import { artefactsOf } from '../../components/declare.ts';
+import { controlPlanes } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
+import { registeredNodes } from '../../view/nodes.ts';
 import { runningOn, versionsOf } from '../../view/running.ts';
 import type { Observed } from '../../view/observed.ts';
 import type { Context } from './context.ts';
@@ -15,6 +17,17 @@ export const oldest = (observed: Observed, daemon: Parameters<typeof versionsOf>
   versionsOf(observed, daemon)
     .map(({ version }) => version)
     .toSorted(semver.compare)[0];
+
+/**
+ * The oldest version of an API server. Who joins a worker reads only one of them: of the others the kubelet beside them is known, which gets a new version after
+ * all API servers.
+ */
+function oldestServer(observed: Observed): string | undefined {
+  const nodes = registeredNodes(observed);
+  return controlPlanes(observed.cluster)
+    .flatMap(({ name }) => runningOn(observed, name).versions['kube-apiserver'] ?? nodes?.get(name)?.version?.slice(1) ?? [])
+    .toSorted(semver.compare)[0];
+}
 
 /**
  * Where hosts get what the cluster is to have: only etcd is never taken back, whatever goes with that version of Kubernetes. An older one does not start with
@@ -34,7 +47,7 @@ export function wantedVersions({ versions, ...observed }: Versions): HostVersion
  */
 export function keepingVersions(context: Context): Context {
   const { versions: wanted, ...observed } = context;
-  const all = oldest(observed, 'kube-apiserver') ?? oldest(observed, 'kubelet') ?? wanted.kubernetes;
+  const all = oldestServer(observed) ?? oldest(observed, 'kubelet') ?? wanted.kubernetes;
   const versions = inCatalogue(all, wanted);
   const hostVersions = eachHost(observed, (host): ComponentVersions => {
     const runs = runningOn(observed, host.name).versions;

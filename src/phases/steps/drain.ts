@@ -1,5 +1,6 @@
 import { scriptOf } from '../../base/scripts.ts';
 import { KUBECTL } from '../../components/topology.ts';
+import { HELD_PODS } from '../../view/held-pods.ts';
 
 export interface DrainOptions {
   node: string;
@@ -24,7 +25,7 @@ export function drainScript({ node, force, timeout, kubelet }: DrainOptions): st
     // Such pods are deleted with their node.
     ...(kubelet ? [] : ['--skip-wait-for-delete-timeout=1']),
   ];
-  return scriptOf('phases/drain', { KUBECTL, NODE: node, FLAGS: flags, HELD, ALONE, ENDING, FAILED });
+  return HELD_PODS + scriptOf('phases/drain', { KUBECTL, NODE: node, FLAGS: flags, HELD, ALONE, ENDING, FAILED });
 }
 
 const HELD = 'may not be evicted: the disruption budget';
@@ -41,7 +42,7 @@ export function explainDrain(evidence: string): { evidence: string; hint: string
   const ways = [
     ...(some(HELD) ? ['let the budgets allow it (more replicas, or another budget)'] : []),
     ...(some(ALONE) ? ['delete the pods that have no controller'] : []),
-    ...(some(ENDING) ? ['give them longer with --timeout'] : []),
+    ...(some(ENDING) ? ['give them longer (--timeout; of an upgrade, --drain-timeout)'] : []),
   ];
   const force = some(HELD) || some(ALONE) ? ', or add --force, which deletes what has no controller and asks no budget' : '';
   return {

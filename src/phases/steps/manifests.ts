@@ -22,7 +22,7 @@ until s_said=$(${command} 2>&1); do${giveUp}
 done`;
 }
 
-/** Has our own deployments start anew, one pod after the other: they know authorities and tokens of before. */
+/** Has our own deployments start anew, one pod after the other: for what they know of before, and do not ask again, or not soon. */
 export const RESTART_OWN: Shell = `s_restart() { ${KUBECTL} -n kube-system rollout restart deployment -l app.kubernetes.io/managed-by=slipway; }
 ${untilDone('s_restart', 60)}`;
 

@@ -5,7 +5,7 @@ import { BIN, isEtcdMember } from '../../components/topology.ts';
 import type { Phase } from '../../engine/phase.ts';
 import type { Desired } from '../../engine/step.ts';
 import { oldest } from '../context/versions.ts';
-import { snapshotName, SNAPSHOTS, versionBefore } from '../../view/upgrades.ts';
+import { snapshotName, SNAPSHOTS, versionBefore, versionsRunning } from '../../view/upgrades.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
 import { artefactNames } from '../deliver-artifacts.ts';
 import { neededForTurn } from '../rollout/node-gate.ts';
@@ -25,7 +25,10 @@ export const saveEtcd: Phase<Context> = {
     const host = planned.find((each) => isEtcdMember(each) && isLoaded(context, each, `${etcd.name}.service`));
     if (host === undefined) return [];
     const to = context.versions.kubernetes;
-    const file = `${SNAPSHOTS}/${snapshotName({ from: versionLeft(context) ?? to, to })}`;
+    const from = versionLeft(context) ?? to;
+    const file = `${SNAPSHOTS}/${snapshotName({ from, to })}`;
+    // An upgrade that goes on would save what has happened since it began.
+    const keeps = versionsRunning(context).includes(to) ? `[ ! -s ${quote(file)} ] || exit 0\n` : '';
     return [
       {
         id: savedStep(host),
@@ -33,7 +36,7 @@ export const saveEtcd: Phase<Context> = {
         summary: `save a snapshot of etcd in ${file}`,
         action: {
           kind: 'script',
-          script: `umask 077
+          script: `${keeps}umask 077
 mkdir -p ${SNAPSHOTS}
 ${LOCAL_ETCDCTL} --command-timeout=300s snapshot save ${quote(`${file}.new`)}
 ${BIN}/etcdutl snapshot status ${quote(`${file}.new`)}

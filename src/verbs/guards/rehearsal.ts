@@ -13,9 +13,22 @@ import type { OpenCluster } from '../open/cluster.ts';
 
 const MARK = '@check';
 
-/** Every question in one script; a question that fails has no answer, and is not in the way. */
+/** Before what a question that failed said at its end. */
+const FAILED = '@failed ';
+
+/** Every question in one script. */
 const scriptOf = (checks: typeof upgradeChecks): Shell =>
-  checks.map(({ id, probe = ':' }) => `${sh`echo ${`${MARK} ${id}`}`}\n( ${probe}\n) 2>/dev/null </dev/null`).join('\n');
+  [
+    'exec 3>&1',
+    ...checks.map(
+      ({ id, probe = ':' }) => `${sh`echo ${`${MARK} ${id}`}`}
+s_ask() {
+${probe}
+}
+s_said=$(s_ask 2>&1 >&3 </dev/null) || :
+[ -z "$s_said" ] || printf '${FAILED}%.200s\\n' "$(printf '%s\\n' "$s_said" | tail -n 1)"`,
+    ),
+  ].join('\n');
 
 /**
  * Looks for what an upgrade would get stuck at, before anybody is asked and anything is changed. With --force it is only told.
@@ -35,11 +48,20 @@ export async function rehearse(context: Context, { runner, emit }: Pick<OpenClus
   const known = {
     ...{ cluster, states, facts, inventory, now, to: versions.kubernetes },
     drained: drainedNodes(context).map(({ name }) => name),
+    planned: plannedHosts(context),
     awaiting: plannedHosts(context).filter((host) => !artefactNames(context, host).every((name) => isDelivered(context, host, name))),
   };
-  const findings = upgradeChecks.flatMap(({ id, run }) =>
-    run({ ...known, told: answers.flatMap((told) => told.get(id) ?? []) }).map((found) => ({ id, ...found })),
-  );
+  const findings = upgradeChecks.flatMap(({ id, title, run }) => {
+    const told = answers.flatMap((answer) => answer.get(id) ?? []);
+    const failed = told.find((line) => line.startsWith(FAILED));
+    if (failed !== undefined)
+      emit({
+        code: 'warning',
+        message: `nobody could tell whether this is so: ${title} (${failed.slice(FAILED.length)})`,
+        hint: 'the upgrade does not wait for an answer: look yourself, or run the command again',
+      });
+    return run({ ...known, told: told.filter((line) => !line.startsWith(FAILED)) }).map((found) => ({ id, ...found }));
+  });
   const isInTheWay = ({ severity }: (typeof findings)[number]): boolean => severity === 'error' && context.upgrading?.force !== true;
   for (const { hosts, what, hint } of findings.filter((found) => !isInTheWay(found)))
     emit({ code: 'warning', message: hosts.length > 0 ? `${hosts.join(', ')}: ${what}` : what, hint });

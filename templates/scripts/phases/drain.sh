@@ -1,23 +1,14 @@
 # Cordons a node and evicts its pods. What holds pods back is said as soon as it does, and when it failed also what else is left there: kubectl's own words about
 # a budget do not name it.
 #
-# NODE is its name, and FLAGS are kubectl's. HELD, ALONE, ENDING and FAILED are the words by which what is left is known again.
+# Stands behind view/held-pods.sh. NODE is its name, and FLAGS are kubectl's. HELD, ALONE, ENDING and FAILED are the words by which what is left is known again.
 
-# A line for each budget: its namespace and name, pods that it allows to go, that are healthy, should be and are counted; its selector.
-s_of_budgets='{{range .items}}{{.metadata.namespace}} {{.metadata.name}} {{.status.disruptionsAllowed}} {{.status.currentHealthy}} {{.status.desiredHealthy}} {{.status.expectedPods}} {{range $k, $v := .spec.selector.matchLabels}}{{$k}}={{$v}},{{end}}{{range .spec.selector.matchExpressions}}{{if eq .operator "In"}}{{.key}} in {{template "of" .values}},{{else if eq .operator "NotIn"}}{{.key}} notin {{template "of" .values}},{{else if eq .operator "Exists"}}{{.key}},{{else}}!{{.key}},{{end}}{{end}}{{"\n"}}{{end}}{{define "of"}}({{range $i, $v := .}}{{if $i}},{{end}}{{$v}}{{end}}){{end}}'
 # A line for each pod: its name, phase, the kind of its controller or -, and until when it should have ended.
 s_of_pods='{{range .items}}{{.metadata.namespace}}/{{.metadata.name}} {{.status.phase}} {{$o := "-"}}{{range .metadata.ownerReferences}}{{if .controller}}{{$o = .kind}}{{end}}{{end}}{{$o}}{{with .metadata.deletionTimestamp}} {{.}}{{end}}{{"\n"}}{{end}}'
 s_on_node="--field-selector=spec.nodeName=$NODE"
-s_get() { $KUBECTL --request-timeout=10s get "$@" </dev/null; }
 s_budgets() {
-  s_get poddisruptionbudgets -A -o go-template="$s_of_budgets" |
-  while read -r s_namespace s_name s_allowed s_healthy s_wanted s_expected s_selector; do
-    [ "$s_allowed" = 0 ] && [ "$s_expected" != 0 ] || continue
-    s_get pods -n "$s_namespace" -l "${s_selector%,}" "$s_on_node" -o go-template='{{range .items}}{{.metadata.name}}{{"\n"}}{{end}}' |
-    while read -r s_pod; do
-      echo "$s_namespace/$s_pod $HELD $s_name wants $s_wanted healthy pods, and there are $s_healthy"
-    done
-  done
+  s_held "$s_on_node" |
+  while read -r s_node s_pod s_name s_wanted s_healthy s_expected; do echo "$s_pod $HELD $s_name wants $s_wanted healthy pods, and there are $s_healthy"; done
 }
 s_rest() {
   s_get pods -A "$s_on_node" -o go-template="$s_of_pods" |

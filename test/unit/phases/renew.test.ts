@@ -74,6 +74,8 @@ describe('certificates that have all ended', () => {
     ]);
     expect(steps.filter(({ change }) => change !== undefined)).toEqual([]);
     expect(ids(steps)).toEqual(expect.arrayContaining(['cp-1/ready/units', 'w-1/ready/units']));
+    // A stop cancels a reload.
+    expect(ids(steps).filter((id) => id.endsWith('/reload'))).toEqual([]);
     expect(stuck(steps)).toEqual([]);
   });
 

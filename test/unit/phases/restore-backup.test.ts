@@ -1,8 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
+import { apply } from '../../../playbooks/apply.ts';
 import { restoreFromBackup } from '../../../playbooks/restore.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
-import type { HostState } from '../../../src/engine/state.ts';
+import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
+import { REGISTER } from '../../../src/phases/nodes.ts';
 import { discardKept, refuseWithoutRoom } from '../../../src/phases/restore-backup.ts';
 import { refuseOtherCluster } from '../../../src/verbs/restore.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
@@ -52,6 +54,20 @@ describe('a restore from a backup', () => {
     expect(planOf(members).filter((id) => id.startsWith(names[0]!))).toEqual(
       ['restore/data', 'restore/etcd', 'etcd/unit', 'restore/serves'].map((step) => `${names[0]}/${step}`),
     );
+  });
+
+  test('leaves nodes alone while all API servers are yet to be made: apply starts them anew when they can reach one', () => {
+    const { context } = installed(contextOf());
+    const states = { ...context.states, 'cp-1': emptyState };
+    const lost = { ...context, states };
+    const restarts = (playbook: Parameters<typeof makePlan<Context>>[0]): string[] =>
+      makePlan(playbook, lost, states).steps.flatMap(({ id, action }) =>
+        action.kind === 'script' && action.script === REGISTER ? [id] : [],
+      );
+    expect(restarts(restoreFromBackup(snapshot))).toEqual([]);
+    expect(restarts(apply)).toEqual(['w-1/nodes/register', 'w-2/nodes/register']);
+    const { needs } = makePlan(apply, lost, states).steps.find(({ id }) => id === 'w-1/nodes/register')!;
+    expect(needs).toContain('cp-1/addons/api');
   });
 
   test('goes on where it was ended, and begins anew when it had come to its end', () => {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { apply } from '../../../playbooks/apply.ts';
 import { rollback, upgrade } from '../../../playbooks/upgrade.ts';
 import { isSlipwayError } from '../../../src/base/errors.ts';
 import { neverBegun, waitsFor } from '../../../src/engine/order.ts';
@@ -6,8 +7,11 @@ import { makePlan } from '../../../src/engine/plan.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import { ladder, nextVersion, refuseUnsafeRollback, refuseUnsafeVersions } from '../../../src/verbs/guards/versions.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { UPGRADES_PROBE, versionBefore } from '../../../src/view/upgrades.ts';
+import { NODES_PROBE } from '../../../src/view/nodes.ts';
+import { snapshotOf, UPGRADES_PROBE, versionBefore } from '../../../src/view/upgrades.ts';
+import { contextOf } from './context.ts';
 import { going } from './going.ts';
+import { installed } from './installed.ts';
 
 const stepsOf = (context: Context): readonly Step[] => makePlan(upgrade, context, context.states).steps;
 
@@ -59,6 +63,20 @@ describe('an upgrade', () => {
     expect(patch.map(({ id }) => id)).toContain('w-1/kubelet/unit');
     expect(patch.filter(({ phase }) => phase === 'drain-nodes')).toEqual([]);
   });
+});
+
+test('a newer Slipway brings what it has newer within one version of Kubernetes by apply: in the same turns, and pods stay', () => {
+  const fresh = contextOf('');
+  const { states } = installed({ ...fresh, versions: { ...fresh.versions, etcd: '3.6.0', containerd: '2.0.0', flannel: '0.20.0' } });
+  const { steps } = makePlan(apply, { ...installed(fresh).context, states }, states);
+  const turns = Object.fromEntries(steps.flatMap(({ id, change }) => (/^(cp|w)-1\/[\w-]+\/unit$/.test(id) ? [[id, change]] : [])));
+  expect(turns).toEqual({
+    'cp-1/etcd/unit': 'cp-1/control-plane',
+    ...Object.fromEntries(
+      ['cp-1', 'w-1'].flatMap((host) => ['containerd', 'flanneld'].map((name) => [`${host}/${name}/unit`, `${host}/node`])),
+    ),
+  });
+  expect(isBehind(steps, 'w-1/containerd/unit', 'cp-1/ready/units')).toBe(true);
 });
 
 test('an upgrade removes what is older than the version before, at its end', () => {
@@ -122,6 +140,12 @@ describe('what a cluster had before', () => {
     expect(versionBefore(runs(version, snapshots), version)).toBe(before);
   });
 
+  test('is in the snapshot that was saved when it was about to leave that version', () => {
+    const back = runs('1.36.3', '1.35.4-to-1.36.3.db\n1.36.3-to-1.37.2.db\n1.37.2-to-1.36.3.db\n1.36.3-to-1.36.3.db');
+    expect(snapshotOf(back, '1.36.3')).toMatchObject({ host: 'cp-1', path: '/var/lib/slipway/before-upgrade/1.36.3-to-1.37.2.db' });
+    expect(snapshotOf(back, '1.37.2')).toBeUndefined();
+  });
+
   test('is in the cluster file until an upgrade ends', () => {
     expect(versionBefore(runs('1.37.2', ''), '1.36.3')).toBe('1.36.3');
   });
@@ -148,5 +172,16 @@ describe('versions', () => {
       return;
     }
     throw new Error('it was not refused');
+  });
+
+  test('of kubelets are no more than three minors older than an API server', () => {
+    const context = going('1.36.3', '1.37.2');
+    const { probes, ...state } = context.states['cp-1']!;
+    const withKubelet = (version: string): Context => {
+      const told = probes[NODES_PROBE.name]!.replace('version w-1 v1.36.3', `version w-1 v${version}`);
+      return { ...context, states: { ...context.states, 'cp-1': { ...state, probes: { ...probes, [NODES_PROBE.name]: told } } } };
+    };
+    expect(() => refuseUnsafeVersions(withKubelet('1.34.4'))).not.toThrow();
+    expect(() => refuseUnsafeVersions(withKubelet('1.33.6'))).toThrow(expect.objectContaining({ code: 'NODE_TOO_OLD' }));
   });
 });

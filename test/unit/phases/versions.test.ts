@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
+import type { Host } from '../../../src/config/cluster.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
@@ -44,6 +45,13 @@ describe('a stopped upgrade', () => {
       'w-2 1.37.2',
     ]);
   });
+});
+
+test('a worker that joins through one control plane gets no newer version than the API servers that nobody asked', () => {
+  const context = halfway((states) => ({ ...states, 'w-2': emptyState }));
+  const hosts = context.cluster.hosts.map((host): Host => (host.name === 'w-1' ? { ...host, roles: ['control-plane'] } : host));
+  const { 'w-1': _, ...states } = context.states;
+  expect(keepingVersions({ ...context, cluster: { ...context.cluster, hosts }, states }).hostVersions!['w-2']!.kubelet).toBe('1.36.3');
 });
 
 test('etcd is never taken back behind its data', () => {

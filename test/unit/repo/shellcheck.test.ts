@@ -36,7 +36,14 @@ function installed(spec: string): [string, string][] {
 
 /** The text of all that is sent to hosts and run there, each once. */
 async function scripts(): Promise<Map<string, string>> {
-  const request = { roots: ['/opt/slipway'], directories: ['/etc'], units: ['kubelet.service'], sysctls: ['vm.swappiness'], probes: {} };
+  const request = {
+    roots: ['/opt/slipway'],
+    directories: ['/etc'],
+    units: ['kubelet.service'],
+    sysctls: ['vm.swappiness'],
+    probes: {},
+    questions: {},
+  };
   const directory = { kind: 'directory', path: '/opt/x', mode: '0755', owner: 'root:root' } as const;
   const step = { id: 'w-1/x/y', host: 'w-1', phase: 'x', lane: 'main', summary: '', reason: '', needs: [], change: 'x', action: directory };
   const batch = await stepsBatch([step as never], { run: 'x', token: 'x', bytes: async () => undefined });

@@ -3,6 +3,7 @@ import { isSlipwayError, SlipwayErrors } from '../../../src/base/errors.ts';
 import type { EngineEvent } from '../../../src/engine/events.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import type { Runner } from '../../../src/remote/runner.ts';
+import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { rehearse } from '../../../src/verbs/guards/rehearsal.ts';
 import { going } from '../phases/going.ts';
 
@@ -25,12 +26,12 @@ const healthy = `@check members\n[{"endpoint":"https://${address}:2379","health"
 
 describe('the rehearsal of an upgrade', () => {
   test('finds nothing in a cluster that is well', async () => {
-    const well = '@check budgets\n1 2 default/web\n0 0 default/nobody\n@check lone-pods\nSucceeded w-1 default/done\nRunning - default/x\n';
+    const well = '@check budgets\nelsewhere default/web-1 web 2 2 2\n@check lone-pods\nSucceeded w-1 default/done\nRunning - default/x\n';
     expect(await rehearsed(well)).toEqual({ refused: [], told: [] });
   });
 
   test.each([
-    ['UPGRADE_BUDGETS', '@check budgets\n2 2 default/web\n'],
+    ['UPGRADE_BUDGETS', '@check budgets\nw-1 default/web-1 web 2 2 2\nw-2 default/web-2 web 2 2 2\n'],
     ['UPGRADE_LONE_PODS', '@check lone-pods\nRunning w-1 default/alone\n'],
     ['UPGRADE_WEBHOOKS', '@check webhooks\nwebhook policy/gate gate deployments,pods,\n'],
     ['UPGRADE_MEMBERS', `@check members\n[{"endpoint":"https://${address}:2379","health":false}]\n`],
@@ -42,7 +43,30 @@ describe('the rehearsal of an upgrade', () => {
   });
 
   test('does not ask for pods to move where a patch leaves them', async () => {
-    expect(await rehearsed('@check budgets\n2 2 default/web\n', going('1.36.1', '1.36.3'))).toEqual({ refused: [], told: [] });
+    expect(await rehearsed('@check budgets\nw-1 default/web-1 web 2 2 2\n', going('1.36.1', '1.36.3'))).toEqual({ refused: [], told: [] });
+  });
+
+  test('refuses to begin with a node that is away, or a host without room', async () => {
+    const context = going('1.36.3', '1.37.2');
+    const { probes, ...state } = context.states['cp-1']!;
+    const away = { ...probes, [NODES_PROBE.name]: probes[NODES_PROBE.name]!.replace('ready w-1 True', 'ready w-1 False runtime+is+down') };
+    expect(await rehearsed('', { ...context, states: { ...context.states, 'cp-1': { ...state, probes: away } } })).toEqual({
+      refused: ['UPGRADE_NODES'],
+      told: [],
+    });
+    const full = { ...context.facts['w-1']!, disks: [{ path: '/opt', free: 2 ** 20, total: 2 ** 40 }] };
+    expect(await rehearsed('', { ...context, facts: { ...context.facts, 'w-1': full } })).toEqual({ refused: ['UPGRADE_ROOM'], told: [] });
+  });
+
+  test('tells of a budget that lets no pod go before another one is healthy, and of questions without an answer', async () => {
+    const printed = '@check budgets\nw-1 default/web-1 web 1 1 2\n@check lone-pods\n@failed connection refused\n';
+    expect(await rehearsed(printed)).toEqual({
+      refused: [],
+      told: [
+        'nobody could tell whether this is so: Every pod that has to move has a controller (connection refused)',
+        'the disruption budget default/web wants 1 healthy pods, and of 2 there are 1 now: default/web-1 on w-1 cannot leave before there are more',
+      ],
+    });
   });
 
   test('warns of APIs that the new version has no more', async () => {
