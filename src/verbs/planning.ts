@@ -17,6 +17,7 @@ import type { OpenCluster, Whom } from './open/cluster.ts';
 import { readManifests } from './open/manifests.ts';
 import { claimOwnFiles } from './own-files.ts';
 import { working, type Confirm, type Proposal, type VerbPipeline } from './run.ts';
+import { gatherFinished } from './unfinished-hosts.ts';
 
 /** What verbs that bring hosts to what the cluster file says can be told. */
 export interface PlanningOptions {
@@ -103,7 +104,7 @@ export function planning(
       }
       manifests ??= await readManifests(open);
       ownFiles ??= await readBackupFiles(open);
-      const gathered = await open.gather(skipUnreachable ? { without: 'skipping', ...whom } : whom);
+      const gathered = await gatherFinished(open, skipUnreachable ? { without: 'skipping', ...whom } : whom);
       const asked = renewing && namedCertificates(gathered.context, renewing);
       const context = { ...gathered.context, manifests, ownFiles, outageAccepted: acceptOutage, upgrading, renewing: asked, rotating };
       return { ...gathered, context: keepsVersions ? keepingVersions(context) : context };

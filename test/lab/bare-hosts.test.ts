@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { preflightChecks } from '../../src/checks/preflight/index.ts';
 import type { NetworkReport } from '../../src/verbs/verify-network.ts';
+import { watched } from '../helpers/apply.ts';
 import { testLab, TOUCHED, type TestLab } from '../helpers/lab.ts';
 
 /** What an administrator's hosts may look like: each line is one thing that preflight must see, and the host that has it. */
@@ -28,7 +29,6 @@ const troubles: readonly { host: string; what: string; make: string }[] = [
     make: 'ip link add tun9 type veth peer veth9 && ip link set veth9 up && ip link set tun9 up && ip route add 10.244.9.0/24 dev tun9',
   },
   { host: 'w-1', what: 'no useradd', make: 'mv /usr/sbin/useradd /usr/sbin/useradd.away' },
-  { host: 'w-1', what: 'cloud-init at work', make: 'mkdir /run/cloud-init && touch /run/cloud-init/status.json' },
   { host: 'w-2', what: 'a taken TCP port', make: 'systemd-run --quiet --unit=squatter systemd-socket-activate -l 10250 /bin/cat' },
   {
     host: 'w-2',
@@ -129,6 +129,16 @@ describe('what is refused before anything is changed', () => {
     expect(stderr).toContain('--yes');
     await expectUntouched();
   });
+});
+
+test('a host that cloud-init is not done with is waited for, through its reboot, and read as it is then', async () => {
+  await lab.on('w-1', 'mkdir /run/cloud-init && touch /run/cloud-init/status.json && hostname not-yet');
+  const { exitCode, stderr } = await watched(lab, ['apply'], async (event) => {
+    if (event.code === 'stage' && event.detail?.includes('cloud-init'))
+      await lab.on('w-1', 'systemd-run -q --on-active=1 --timer-property=AccuracySec=10ms systemctl reboot');
+  });
+  expect(stderr).toContain('waiting up to 10 minutes for cloud-init on w-1');
+  expect([exitCode, stderr]).toEqual([3, expect.stringContaining('[CONFIRMATION_NEEDED]')]);
 });
 
 describe('the network between hosts', () => {

@@ -1,6 +1,6 @@
 import { finding, perHost, type PreflightCheck } from './preflight.ts';
 
-/** It sets names and disks, installs packages, and may reboot at its end. */
+/** It sets names and disks, installs packages, and may reboot at its end. Verbs that install have waited for it before they ask this. */
 export const cloudInit: PreflightCheck = {
   id: 'cloud-init',
   title: 'Hosts are finished',
