@@ -100,20 +100,33 @@ function formsOf(secret: string): string[] {
 
 type Range = readonly [start: number, end: number];
 
+/**
+ * Characters. A word of megabytes may exhaust the stack of a regular expression, so a long text is searched in pieces that overlap: a secret of this length lies
+ * wholly in one of them.
+ */
+const WINDOW = 1 << 18;
+
+/** Where something stands that is secret by its shape. */
+function* shapedRanges(text: string): Generator<Range> {
+  for (const shape of shapes) {
+    for (const { index, 1: before = '', 2: secret = '' } of text.matchAll(shape)) {
+      const start = index + before.length;
+      if (secret !== redacted) yield [start, start + secret.length];
+    }
+  }
+  for (const match of text.matchAll(encodedPem)) {
+    if (Buffer.from(match[0].slice(0, 80), 'base64').includes('PRIVATE KEY')) yield [match.index, match.index + match[0].length];
+  }
+}
+
 /** Where secrets stand, in order, overlapping ones joined. */
 function secretRanges(text: string, secrets: ReadonlySet<string>): Range[] {
   const found: Range[] = [];
   for (const secret of secrets) {
     for (let at = text.indexOf(secret); at !== -1; at = text.indexOf(secret, at + 1)) found.push([at, at + secret.length]);
   }
-  for (const shape of shapes) {
-    for (const { index, 1: before = '', 2: secret = '' } of text.matchAll(shape)) {
-      const start = index + before.length;
-      if (secret !== redacted) found.push([start, start + secret.length]);
-    }
-  }
-  for (const match of text.matchAll(encodedPem)) {
-    if (Buffer.from(match[0].slice(0, 80), 'base64').includes('PRIVATE KEY')) found.push([match.index, match.index + match[0].length]);
+  for (let at = 0; at < text.length; at += WINDOW) {
+    for (const [start, end] of shapedRanges(text.slice(at, at + 2 * WINDOW))) found.push([at + start, at + end]);
   }
   found.sort((a, b) => a[0] - b[0]);
   const joined: [number, number][] = [];

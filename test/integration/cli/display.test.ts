@@ -21,7 +21,7 @@ import { guarded } from './src/cli/writer.ts';
 const io = { ...processIo(), stderr: guarded(process.stderr) };
 const renderer = await createRenderer(io, { verbose: false, onFault: (message) => io.stderr.write('FAULT ' + message + '\\n') });
 stopOnInterrupt(io, { stopping: () => renderer.stopping(), logPath: '/logs/run.ndjson' });
-for await (const line of createInterface({ input: connect(process.argv[2]) })) renderer.handle(JSON.parse(line));
+for await (const line of createInterface({ input: connect(process.argv[2]) })) for (const event of JSON.parse(line)) renderer.handle(event);
 await renderer.stop();
 process.exit(0);
 `;
@@ -40,6 +40,7 @@ beforeAll(async () => {
 afterAll(() => rm(program, { recursive: true, force: true }));
 
 interface Display extends Terminal {
+  /** All in one turn of the program, as a run announces its checks. */
   tell(...events: readonly EngineEvent[]): void;
   /** The run is over. */
   end(): void;
@@ -70,7 +71,7 @@ async function open(columns: number, { env = {}, piped = false }: { env?: Record
   socket.on('error', () => {});
   display = {
     ...terminal,
-    tell: (...events) => events.forEach((event) => socket.write(`${JSON.stringify(event)}\n`)),
+    tell: (...events) => void socket.write(`${JSON.stringify(events)}\n`),
     end: () => void socket.end(),
   };
 }

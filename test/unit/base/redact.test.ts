@@ -140,3 +140,12 @@ describe('a text made to take long', () => {
     expect(redactor.redact(`${piece.repeat((4 << 20) / piece.length)}hunter22`).endsWith('***')).toBe(true);
   });
 });
+
+test('a secret is found wherever it stands in a long text', () => {
+  const text = createRedactor().redact('token: abcdefgh9\n'.repeat(100_000));
+  expect(new Set(text.split('\n'))).toEqual(new Set(['token: ***', '']));
+});
+
+test('a word of many megabytes is no error', () => {
+  expect(() => createRedactor().redact(`token="${'a'.repeat(16 << 20)}`)).not.toThrow();
+});
