@@ -1,5 +1,6 @@
 import { sh } from '../base/quote.ts';
 import type { Cluster } from '../config/cluster.ts';
+import type { Facts } from '../facts/facts.ts';
 import type { Component, PackageUse } from './component.ts';
 import { clientCertificate } from './kubernetes-client.ts';
 import { oomScore } from './resources.ts';
@@ -59,6 +60,12 @@ export function returnSeconds(cluster: Cluster): number {
   return seconds > served ? seconds : 0;
 }
 
+/**
+ * Whether a check can drain a server, as since HAProxy 2.4. It is not installed when this is planned; the systems that come with an older one, Debian 11 and what is
+ * made of it, are those with the oldest systemd that we take.
+ */
+const canDrain = ({ systemdVersion }: Facts): boolean => systemdVersion > 247;
+
 /** What it needs of the distribution. */
 export const apiEndpointPackages: readonly PackageUse[] = [{ name: 'haproxy', provides: ['haproxy'] }];
 
@@ -87,6 +94,7 @@ export const apiEndpoint: Component = {
             backend: ENDPOINT_BACKEND,
             pauses: askingPauses(cluster),
             spread: SPREAD,
+            drains: canDrain(facts),
             servers: controlPlanes(cluster).map((host) => ({ name: host.name, address: nodeAddress(host) })),
           },
         },

@@ -9,6 +9,8 @@ export interface Outcome {
   requests: number;
   failed: [number, string, string][];
   gap: number;
+  /** Requests that an API server at its end told to be sent again. */
+  sentOn: number;
 }
 
 export const MODES = ['new', 'kept'] as const;

@@ -5,23 +5,29 @@ Arguments: what it asks, a name, the file that ends it, and for `service` the ad
 new      writes and reads a ConfigMap of that name through the node's own endpoint of the Kubernetes API, with a connection for each request
 kept     the same with one connection, as long as it lasts
 service  asks http://ADDRESS/health, with a connection for each request
+watch    watches the ConfigMaps, from where it was whenever its server goes, as an informer does; each event counts as a request, and one that it cannot have as failed
+gate     opens the readiness gates of pods whose containers are ready, as the controller of a load balancer does
 
 Makes FILE.NAME when it is under way. At the end prints one JSON object: requests; failed (when each was sent, in seconds since 1970, its method, and
-why); gap (the longest time without an answer, in seconds).
+why); gap (the longest time without an answer, in seconds); sentOn (how often an API server that was ending said by 429 that it had not taken a request. Only
+such a one is sent again, as client-go does, but without its pause).
 """
 
 import http.client
 import json
 import os
+import select
 import ssl
 import sys
 import time
 
 mode, name, end = sys.argv[1:4]
 connection = None
+sent_on = 0
 # With one beside it, it is a ServiceAccount; otherwise it has a certificate.
 token = open('/root/client/token').read().strip() if os.path.exists('/root/client/token') else None
 headers = {'Content-Type': 'application/json', **({'Authorization': f'Bearer {token}'} if token else {})}
+patching = {'Content-Type': 'application/strategic-merge-patch+json'}
 
 if mode == 'service':
     def connect():
@@ -35,21 +41,28 @@ else:
         return http.client.HTTPSConnection('127.0.0.1', 6444, timeout=1, context=context)
 
 
-def request(method, target, body=None):
-    global connection
-    if connection is None or mode != 'kept':
+def is_closed(kept):
+    """Whether the server has ended a connection between two requests. Libraries look before they use one again."""
+    return kept.sock is None or bool(select.select([kept.sock], [], [], 0)[0])
+
+
+def request(method, target, body=None, again=False):
+    global connection, sent_on
+    if connection is None or mode != 'kept' or is_closed(connection):
         connection = connect()
     try:
-        connection.request(method, target, json.dumps(body) if body else None, headers)
+        connection.request(method, target, json.dumps(body) if body else None, {**headers, **(patching if method == 'PATCH' else {})})
         answer = connection.getresponse()
         text = answer.read()
-        if answer.status >= 300:
+        leaves = answer.status == 429 and answer.will_close and not again
+        if answer.status >= 300 and not leaves:
             raise OSError(f'{answer.status} {text[:200]}')
-        return text
     except Exception:
         connection.close()
         connection = None
         raise
+    sent_on += leaves
+    return request(method, target, body, again=True) if leaves else text
 
 
 path = '/api/v1/namespaces/default/configmaps'
@@ -72,6 +85,43 @@ def ask(_):
     request('GET', '/health')
 
 
+def events():
+    since = json.loads(request('GET', path))['metadata']['resourceVersion']
+    while not os.path.exists(end):
+        try:
+            watching = connect()
+            watching.request('GET', f'{path}?watch=1&resourceVersion={since}', None, headers)
+            answer = watching.getresponse()
+            for line in answer if answer.status == 200 else []:
+                event = json.loads(line)
+                since = event['object']['metadata'].get('resourceVersion', '')
+                yield event
+        except (OSError, ValueError, http.client.HTTPException):
+            pass
+        time.sleep(0.1)
+
+
+watched = events()
+
+
+def watch(_):
+    event = next(watched, {})
+    if event.get('type') == 'ERROR':
+        raise OSError(event['object']['message'])
+
+
+def open_gates(_):
+    pods = '/api/v1/namespaces/default/pods'
+    for pod in json.loads(request('GET', pods))['items']:
+        true = [each['type'] for each in pod['status'].get('conditions', []) if each['status'] == 'True']
+        closed = [gate['conditionType'] for gate in pod['spec'].get('readinessGates', []) if gate['conditionType'] not in true]
+        if closed and 'ContainersReady' in true:
+            request('PATCH', f"{pods}/{pod['metadata']['name']}/status", {'status': {'conditions': [{'type': gate, 'status': 'True'} for gate in closed]}})
+
+
+# What a round is, and how many seconds it takes at least.
+works, pace = {'service': ([ask], 0.1), 'watch': ([watch], 0), 'gate': ([open_gates], 1)}.get(mode, ([write, read], 0.1))
+
 while True:
     try:
         if mode == 'service':
@@ -89,7 +139,7 @@ requests, failed, gap, last, n = 0, [], 0.0, time.time(), 0
 while not os.path.exists(end):
     begun = time.time()
     n += 1
-    for work in [ask] if mode == 'service' else [write, read]:
+    for work in works:
         requests += 1
         asked = time.time()
         try:
@@ -97,5 +147,5 @@ while not os.path.exists(end):
             gap, last = max(gap, time.time() - last), time.time()
         except Exception as error:
             failed.append([asked, work.__name__, str(error)[:120]])
-    time.sleep(max(0, 0.1 - (time.time() - begun)))
-print(json.dumps({'requests': requests, 'failed': failed, 'gap': gap}))
+    time.sleep(max(0, pace - (time.time() - begun)))
+print(json.dumps({'requests': requests, 'failed': failed, 'gap': gap, 'sentOn': sent_on}))

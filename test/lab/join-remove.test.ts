@@ -29,7 +29,7 @@ function pods(node: string): string {
 }
 
 /** What all control planes at once would be: most requests fail, for a minute and a half. A connection that ends with its server, and a machine that is slow for a moment, are none. */
-function expectNoOutage({ requests, failed, gap }: Outcome): void {
+function expectNoOutage({ requests, failed, gap }: Omit<Outcome, 'sentOn'>): void {
   expect(requests).toBeGreaterThan(50);
   expect([failed.slice(0, 20), failed.length < requests / 20]).toEqual([failed.slice(0, 20), true]);
   expect(gap).toBeLessThan(20);
