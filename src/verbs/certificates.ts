@@ -91,6 +91,10 @@ export async function certificates(open: OpenCluster): Promise<CertificatesRepor
   };
 }
 
+/** Whether the cluster depends on it, and it is not there or has fewer days left. What was issued to people is meant to end. */
+export const needsRenewal = ({ host, name, days }: CertificateStatus, within: number): boolean =>
+  (host !== OPERATOR || name.startsWith('authority ')) && (days === undefined || days < within);
+
 const authority = (
   name: string,
   record: AuthorityRecord,

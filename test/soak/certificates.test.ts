@@ -1,15 +1,17 @@
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { execa } from 'execa';
 import { ETCDCTL } from '../../src/components/etcd.ts';
 import { KUBELET_IDENTITY } from '../../src/components/kubelet.ts';
 import { PKI } from '../../src/components/topology.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
+import { parseInventory } from '../../src/pki/inventory.ts';
+import { isSecret, stageOf, type Rotatable, type Stage } from '../../src/pki/rotation.ts';
 import { installClient, MODES, startClients } from '../helpers/api-client.ts';
+import { killedAt } from '../helpers/apply.ts';
 import { company } from '../helpers/company.ts';
-import { slipwayBin, slipwayIn, testLab, type TestLab } from '../helpers/lab.ts';
+import { slipwayIn, testLab, type TestLab } from '../helpers/lab.ts';
 
 const hosts = ['cp-1', 'cp-2', 'cp-3', 'w-1'];
 /** When every unit of ours was started. */
@@ -38,7 +40,11 @@ describe('the certificates of a cluster', () => {
   async function issuedAgo(days: number): Promise<void> {
     const past = `data:text/javascript,${encodeURIComponent(`const now = Date.now; Date.now = () => now() - ${days} * 864e5;`)}`;
     await slipwayIn(lab.directory, ['certs', 'renew', '--yes', '--skip-check', 'clock'], { env: { NODE_OPTIONS: `--import=${past}` } });
-    await lab.everywhere(`mkdir -p ${dirname(KUBELET_IDENTITY)} && cat ${PKI}/kubelet.crt ${PKI}/kubelet.key >${KUBELET_IDENTITY}`);
+    // As a kubelet keeps it: it replaces nothing but a link.
+    const kept = KUBELET_IDENTITY.replace('current', `of-${days}-days`);
+    await lab.everywhere(
+      `mkdir -p ${dirname(kept)} && cat ${PKI}/kubelet.crt ${PKI}/kubelet.key >${kept} && ln -sf ${kept} ${KUBELET_IDENTITY}`,
+    );
   }
 
   test('that end in a few days are renewed by apply without a restart, and those of kubelets by themselves', async () => {
@@ -71,17 +77,16 @@ describe('the certificates of a cluster', () => {
   });
 });
 
-/** Ends a run when its plan has come to a step, as a power cut of the operator's machine would. */
-async function killedAt(lab: TestLab, args: readonly string[], step: RegExp): Promise<void> {
-  const run = execa(process.execPath, [slipwayBin, ...args, '--events', 'events'], { cwd: lab.directory, reject: false, stdin: 'ignore' });
-  const seen = async (): Promise<boolean> => step.test(await readFile(join(lab.directory, 'events'), 'utf8').catch(() => ''));
-  while (!(await seen())) {
-    if (run.exitCode !== null) throw new Error(`the run ended before ${step.source}`);
-    await delay(50);
+/** Kills a rotation in each of its stages, when the state directory has come to it and the hosts have only begun to. */
+async function killedInEveryStage(lab: TestLab, args: readonly string[], name: Rotatable): Promise<void> {
+  const file = join(lab.directory, `${lab.name}.state`, 'inventory.json');
+  const next = (): Stage => stageOf(parseInventory(readFileSync(file, 'utf8'), { cluster: lab.name, file }), name);
+  for (const stage of ['use', 'drop', 'forget']) {
+    const signal = await killedAt(lab, args, (event) => event.code === 'step.done' && event.step.host === 'cp-2' && next() === stage);
+    expect([stage, signal]).toEqual([stage, 'SIGKILL']);
+    if (!isSecret(name) && stage !== 'forget')
+      expect((await lab.slipway('certs', 'status')).stdout).toMatch(new RegExp(`authority ${name}, the (next|former)`));
   }
-  run.kill('SIGKILL');
-  await run;
-  await rm(join(lab.directory, 'events'));
 }
 
 describe('authorities and keys', () => {
@@ -97,50 +102,41 @@ describe('authorities and keys', () => {
   });
   afterAll(() => lab.down());
 
-  /** What clients missed while a command ran. */
-  async function missed(...args: string[]): Promise<unknown[]> {
+  /** What clients missed while a command ran; `killed`: after it was killed in every stage of the rotation of this. */
+  async function missed(args: readonly string[], killed?: Rotatable): Promise<unknown[]> {
     // They have started just before, and read once whom to believe: who has not done so for two rotations knows nobody any more.
     await lab.on('w-1', `cp ${PKI}/ca.crt /root/client/ca.crt`);
     const clients = await startClients(lab, 'w-1');
     const begun = Date.now();
+    if (killed) await killedInEveryStage(lab, [...args, '--yes'], killed);
     await lab.ok(...args, '--yes');
     const took = Math.round((Date.now() - begun) / 1000);
     const outcomes = await clients.end();
-    for (const [i, { requests, failed, gap }] of outcomes.entries())
+    for (const [i, { requests, failed, gap, sentOn }] of outcomes.entries())
       process.stderr.write(
-        `${args.join(' ')} (${took} s), ${MODES[i]} connections: ${failed.length} of ${requests} requests failed, longest gap ${gap.toFixed(1)} s ${JSON.stringify(failed.slice(0, 3))}\n`,
+        `${args.join(' ')} (${took} s), ${MODES[i]} connections: ${failed.length} of ${requests} requests failed, ${sentOn} were sent on, longest gap ${gap.toFixed(1)} s ${JSON.stringify(failed.slice(0, 3))}\n`,
       );
     return outcomes.flatMap(({ failed }) => failed);
   }
 
   test('are replaced while clients lose nothing; what the old authority vouched for is refused then', async () => {
+    const before = await lab.on('w-1', `sha256sum ${PKI}/ca.crt`);
     const { stdout } = await lab.ok('kubeconfig');
     await lab.on('cp-1', `umask 077; echo ${Buffer.from(stdout).toString('base64')} | base64 -d >/root/old.yaml`);
     const asBefore = '/opt/slipway/bin/kubectl --kubeconfig=/root/old.yaml get namespace default -o name 2>&1 || :';
     expect(await lab.on('cp-1', asBefore)).toBe('namespace/default');
-    expect(await missed('certs', 'rotate-ca')).toEqual([]);
+    expect(await missed(['certs', 'rotate-ca'], 'etcd')).toEqual([]);
+    expect(await lab.on('w-1', `sha256sum ${PKI}/ca.crt`)).not.toBe(before);
+    expect((await lab.slipway('certs', 'status')).stdout).not.toMatch(/the (next|former)/);
     expect(await lab.on('cp-1', asBefore)).toContain('Unauthorized');
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
     await lab.ok('verify');
   });
 
   test('of Secrets and tokens are replaced; etcd has no value of the old key', async () => {
-    expect(await missed('secrets', 'rotate')).toEqual([]);
+    expect(await missed(['secrets', 'rotate'], 'encryption-key')).toEqual([]);
     expect(await lab.on('cp-1', KEYS)).toBe('k8s:enc:secretbox:v1:key-2');
     await lab.ok('verify');
-  });
-
-  test.each([
-    ['accepted', /"step.done"[^\n]*\/etcd-ca.crt/],
-    ['used', /"step.done"[^\n]*\/apiserver-etcd-client.crt/],
-  ])('are replaced by the next run when one was killed before the new ones were %s everywhere', async (_, step) => {
-    const before = await lab.on('w-1', `sha256sum ${PKI}/ca.crt`);
-    await killedAt(lab, ['certs', 'rotate-ca', '--yes'], step);
-    expect((await lab.slipway('certs', 'status')).stdout).toMatch(/authority etcd, the (next|former)/);
-    expect(await missed('certs', 'rotate-ca')).toEqual([]);
-    expect(await lab.on('w-1', `sha256sum ${PKI}/ca.crt`)).not.toBe(before);
-    expect((await lab.slipway('certs', 'status')).stdout).not.toMatch(/the (next|former)/);
-    expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
   });
 
   test('make place for those of a company, also for one whose key is elsewhere, while clients lose nothing', async () => {
@@ -152,7 +148,7 @@ describe('authorities and keys', () => {
     await write('etcd.crt', members.certificate);
     await write('root.crt', acme.root.certificate);
     const given = ['--cert', 'ca.crt', '--key', 'ca.key', '--chain', 'root.crt'];
-    expect(await missed('certs', 'use-ca', 'kubernetes', ...given)).toEqual([]);
+    expect(await missed(['certs', 'use-ca', 'kubernetes', ...given])).toEqual([]);
     // Who knows the company's root alone believes the API.
     await lab.on('cp-1', `echo ${Buffer.from(acme.root.certificate).toString('base64')} | base64 -d >/root/root.crt`);
     expect(await lab.kubectl('--certificate-authority=/root/root.crt get --raw /readyz')).toBe('ok');
@@ -163,8 +159,8 @@ describe('authorities and keys', () => {
     const requests = await readdir(join(lab.directory, 'csr'));
     for (const name of requests) await write(name, await acme.sign(await readFile(join(lab.directory, 'csr', name), 'utf8'), members));
     await lab.ok('certs', 'import', ...requests);
-    expect(await missed('certs', 'rotate-ca', 'etcd')).toEqual([]);
-    expect((await lab.ok('certs', 'status', '--within', '1')).stdout).toContain('authority etcd (Acme etcd, signs elsewhere)');
+    expect(await missed(['certs', 'rotate-ca', 'etcd'])).toEqual([]);
+    expect((await lab.ok('certs', 'status')).stdout).toContain('authority etcd (Acme etcd, signs elsewhere)');
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
     await lab.ok('verify');
   });

@@ -4,7 +4,7 @@ import { messageOf, SlipwayError } from '../../base/errors.ts';
 import { list } from '../../base/words.ts';
 import { rotatableName, rotatedSecrets, type Rotatable } from '../../pki/rotation.ts';
 import { authorities } from '../../pki/types.ts';
-import { certificates } from '../../verbs/certificates.ts';
+import { certificates, needsRenewal } from '../../verbs/certificates.ts';
 import { planRenewal, renew as renewCertificates } from '../../verbs/repair.ts';
 import { rotate, type Rotated } from '../../verbs/rotate.ts';
 import { requests as openRequests, takeSigned, useAuthority } from '../../verbs/signing.ts';
@@ -19,7 +19,7 @@ import { columnsOf, continued } from '../writer.ts';
 import type { Handler } from './command.ts';
 import { globalOptions, wholeNumber } from './options.ts';
 
-/** Every certificate as its host has it. Exits with 2 when one ends soon, or is not there. */
+/** Every certificate as its host has it. Exits with 2 when one of the cluster's ends soon, or is not there. */
 export const status: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const soon = wholeNumber(given['within'], '--within');
@@ -45,7 +45,7 @@ export const status: Handler = async ({ options: given }, io) => {
         ...data.unread.map(({ host, message }) => `${host} could not be read: ${continued(message)}`),
       ].join('\n');
     io.stdout.write(formatted(options.output, { data, text }));
-    return data.certificates.some(({ days }) => days === undefined || days < soon) ? exitCodes.pending : exitCodes.ok;
+    return data.certificates.some((one) => needsRenewal(one, soon)) ? exitCodes.pending : exitCodes.ok;
   });
 };
 

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { createAuthority } from '../../../src/pki/authorities.ts';
-import { endsIn } from '../../../src/verbs/certificates.ts';
+import { endsIn, needsRenewal } from '../../../src/verbs/certificates.ts';
 
 test('what hosts print of their certificates is read file by file, whatever is missing or broken among them', async () => {
   const { certificatePem, notAfter } = await createAuthority('etcd', { cluster: 'c', now: Date.UTC(2026, 11, 18) });
@@ -10,4 +10,14 @@ test('what hosts print of their certificates is read file by file, whatever is m
     ['/there', notAfter],
     ['/chain', notAfter],
   ]);
+});
+
+test.each([
+  [{ host: 'cp-1', name: 'admin', days: 29 }, true],
+  [{ host: 'cp-1', name: 'admin', days: 30 }, false],
+  [{ host: 'cp-1', name: 'admin' }, true],
+  [{ host: 'operator', name: 'authority etcd', days: 29 }, true],
+  [{ host: 'operator', name: 'admin', days: -1 }, false],
+])('within thirty days %j needs renewal: %s', (certificate, needs) => {
+  expect(needsRenewal(certificate, 30)).toBe(needs);
 });
