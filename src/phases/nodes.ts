@@ -11,7 +11,7 @@ import type { Phase } from '../engine/phase.ts';
 import { stepId, waiting, type Desired, type ScriptAction } from '../engine/step.ts';
 import { hasSettings, keysOf, linesOf, NODES_PROBE, nodesFrom, NODES_RECORD, registeredNodes, type NodeSettings } from '../view/nodes.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
-import { untilDone } from './steps/manifests.ts';
+import { RESTART_OWN, untilDone } from './steps/manifests.ts';
 import { isLoaded } from './rollout/turn.ts';
 import { apiStep, readmitStep, readyStep, registerStep, reloadStep, unitStep } from './steps/step-ids.ts';
 
@@ -37,9 +37,21 @@ export const nodes: Phase<Context> = {
       needs: hosts.map(readyStep),
       after: [apiStep(observer), ...hosts.map(registerStep)],
     }));
-    return [...registers, ...settings];
+    return [...registers, ...settings, ...(registers.length > 0 && hasNewServersOnly(context) ? [servicesAnew(observer, registers)] : [])];
   },
 };
+
+const hasNewServersOnly = (context: Context): boolean =>
+  !controlPlanes(context.cluster).some((host) => isLoaded(context, host, `${kubeApiserver.name}.service`));
+
+/** Where nodes have outlived all API servers; their pods find the new ones when kube-proxy knows them. */
+const servicesAnew = (observer: Host, registers: readonly Desired[]): Desired => ({
+  id: stepId(observer.name, 'addons', 'anew'),
+  host: observer.name,
+  summary: 'start cluster services anew, which have waited for the API',
+  action: { kind: 'script', script: RESTART_OWN },
+  needs: registers.map(({ id }) => id),
+});
 
 /** Nodes of the cluster file on which flanneld said that it runs another backend than the file has. */
 export const nodesOfOtherBackends = oncePerContext((context): string[] => {
@@ -54,7 +66,7 @@ export const nodesOfOtherBackends = oncePerContext((context): string[] => {
  */
 function hasLostItsNode(context: Context): (host: Host) => boolean {
   const registered = registeredNodes(context);
-  const isRestored = !controlPlanes(context.cluster).some((host) => isLoaded(context, host, `${kubeApiserver.name}.service`));
+  const isRestored = hasNewServersOnly(context);
   return (host) => {
     if (!isNode(host)) return false;
     const runs = (unit: string): boolean => stateOf(context, host).units[unit]?.active === 'active';
@@ -65,7 +77,7 @@ function hasLostItsNode(context: Context): (host: Host) => boolean {
   };
 }
 
-/** Starts a node's kubelet and flanneld anew. */
+/** Starts a node's kubelet, flanneld and kube-proxy anew. */
 export const REGISTER = scriptOf('phases/register-node');
 
 function registerAgain(host: Host): Desired {

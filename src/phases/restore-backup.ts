@@ -133,7 +133,7 @@ echo ${quote(name)} >${RESTORED_FROM}`,
         .filter((host) => isNode(host) && isLoaded(context, host, 'kubelet.service') && isLoaded(context, host, 'flanneld.service'))
         .map((host) =>
           script(host, 'node', {
-            summary: 'start its kubelet and flanneld anew',
+            summary: 'start its kubelet, flanneld and kube-proxy anew',
             text: REGISTER,
             needs: servers.map((server) => step(server, 'api')),
           }),

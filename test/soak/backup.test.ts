@@ -42,7 +42,7 @@ describe('backups of three control planes', () => {
     const others = SERVERS.filter((host) => host !== first);
     expect((await due(others)).toSorted()).toEqual(['0', '1']);
     await powerOn({ name: lab.name, host: first });
-    await lab.on(first, `timeout 120 sh -c 'until ${LOCAL_ETCDCTL} endpoint health; do sleep 1; done'`);
+    await lab.on(first, 'timeout 120 systemctl is-system-running --wait');
     await lab.ok('verify');
   });
 

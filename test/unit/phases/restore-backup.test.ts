@@ -68,6 +68,7 @@ describe('a restore from a backup', () => {
     expect(restarts(apply)).toEqual(['w-1/nodes/register', 'w-2/nodes/register']);
     const { needs } = makePlan(apply, lost, states).steps.find(({ id }) => id === 'w-1/nodes/register')!;
     expect(needs).toContain('cp-1/addons/api');
+    expect(makePlan(apply, lost, states).steps.find(({ id }) => id === 'cp-1/addons/anew')?.needs).toEqual(restarts(apply));
   });
 
   test('goes on where it was ended, and begins anew when it had come to its end', () => {
