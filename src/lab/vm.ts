@@ -49,10 +49,22 @@ ip link set ${link} master ${bridge} up`,
         `virtio-net-pci,netdev=n,mac=${macOf(machine)},romfile=`,
       ],
       ...['-device', 'virtio-rng-pci', '-kernel', kernel, '-initrd', initrd],
-      ...['-append', 'root=/dev/vda rw console=ttyS0 net.ifnames=0'],
+      ...['-append', ['root=/dev/vda rw console=ttyS0 net.ifnames=0', ...(accelerator === 'tcg' ? EMULATED : [])].join(' ')],
     ],
   };
 }
+
+/** Kernel parameters that spare an emulated processor work of which no program knows (Documentation/admin-guide/kernel-parameters.txt of Linux). */
+const EMULATED = [
+  // Else every look at the clock, of which Go takes very many, is a system call and an emulated device.
+  'tsc=reliable',
+  // Code that has the same address in every process is translated once.
+  'norandmaps',
+  // Pages are cleared word by word.
+  'init_on_alloc=0',
+  'cryptomgr.notests',
+  'nowatchdog',
+];
 
 /** Emulated, the wide instructions that programs choose where they see them take twice the time of plain ones. */
 const processor = (accelerator: Accelerator): string[] =>

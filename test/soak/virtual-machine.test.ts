@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { difference, FINGERPRINT } from '../helpers/fingerprint.ts';
+import { well } from '../helpers/installed-lab.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 
 /** What only a host with a kernel of its own shows: modules that are loaded, control groups of systemd, settings that somebody must make at each boot. */
@@ -65,7 +66,8 @@ describe('a cluster with a node that is a virtual machine', () => {
     await powerOff({ name: lab.name, host: 'w-1' });
     await powerOn({ name: lab.name, host: 'w-1' });
     expect(await lab.on('w-1', 'cat /proc/sys/kernel/random/boot_id')).not.toBe(boot);
-    await lab.ok('verify');
+    await lab.on('w-1', 'timeout 600 systemctl is-system-running --wait');
+    await well(lab);
     expect(await lab.on('w-1', 'swapon --show --noheadings')).toBe('');
     expect((await kernel()).split('\n')).toEqual([...expected, '/sys/fs/cgroup/kubepods.slice']);
     expect((await lab.slipway('plan', '--detailed-exitcode')).exitCode).toBe(0);

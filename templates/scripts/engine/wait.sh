@@ -1,21 +1,24 @@
 # Behind steps.sh, for steps that wait: `s_wait SECONDS RESTARTS UNIT...` waits until `s_condition` holds, which is defined ahead of it. It waits on the
-# host, where a look costs nothing. The last look's words are the explanation of a failure. It gives up after that many seconds, or when the units were
+# host, where a look costs no round trip. The last look's words are the explanation of a failure. It gives up after that many seconds, or when the units were
 # restarted so many times meanwhile, and shows their last words.
 
 s_restarts() { systemctl show -p NRestarts "$@" | awk -F= '{ n += $2 } END { print n + 0 }'; }
+# Sets s_clock, in hundredths of a second. Looks are many, on hosts that have better to do: no program is started for what the shell knows.
+s_tick() { read -r s_up s_x </proc/uptime; s_clock=$(( ${s_up%.*} * 100 + 1${s_up#*.} )); }
 s_wait() {
   s_seconds=$1 s_most=$2; shift 2
   s_often='it ends again and again'
-  s_looks=0 s_before=$(s_restarts "$@")
-  # Looks are many, on hosts that have better to do: no program is started for what the shell knows.
-  read -r s_up s_x </proc/uptime
-  s_end=$(( ${s_up%.*} + s_seconds ))
+  s_before=$(s_restarts "$@")
+  s_tick
+  s_end=$((s_clock + s_seconds * 100)) s_counted=$s_clock
   until s_out=$(exec 2>&1 </dev/null; s_condition); do
-    s_why=
-    read -r s_up s_x </proc/uptime
-    [ "${s_up%.*}" -lt "$s_end" ] || s_why="still not so after $s_seconds s"
-    s_looks=$((s_looks + 1))
-    [ $((s_looks % 20)) != 0 ] || [ $(($(s_restarts "$@") - s_before)) -lt "$s_most" ] || s_why=$s_often
+    s_why='' s_began=$s_clock
+    s_tick
+    [ "$s_clock" -lt "$s_end" ] || s_why="still not so after $s_seconds s"
+    if [ $((s_clock - s_counted)) -ge 200 ]; then
+      s_counted=$s_clock
+      [ $(($(s_restarts "$@") - s_before)) -lt "$s_most" ] || s_why=$s_often
+    fi
     if [ -n "$s_why" ]; then
       printf '%s\n' "$s_out" "$s_why"
       for s_unit in "$@"; do
@@ -29,6 +32,9 @@ s_wait() {
       done
       exit 1
     fi
-    sleep 0.1
+    # As long as the look took, from a tenth of a second to a whole one: on a slow host, looks would take the processor from what they wait for.
+    s_took=$((s_clock - s_began))
+    sleep "0.$((s_took < 10 ? 10 : s_took > 99 ? 99 : s_took))"
+    s_tick
   done
 }
