@@ -1,6 +1,6 @@
 import { createServer } from 'node:http';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,12 +13,14 @@ export interface Looked {
   beyond: number;
   /** What it asked its server for, beside itself. */
   requests: string[];
+  /** The window, as PNG. */
+  screenshot: Buffer;
 }
 
-/** Opens a page in Chromium, as wide as this many pixels. */
-export async function lookAt(page: string, width: number): Promise<Looked> {
+/** Opens a page in Chromium, as wide as this many pixels, for somebody who likes it light or dark. */
+export async function lookAt(page: string, width: number, scheme: 'light' | 'dark'): Promise<Looked> {
   // The page itself may run no script, so another one measures it.
-  const frame = `<!doctype html><iframe src="/page" style="position:absolute;inset:0;width:${width}px;height:1000px;border:0"></iframe>
+  const frame = `<!doctype html><iframe src="/page" style="position:absolute;inset:0;width:${width}px;height:1000px;border:0;color-scheme:${scheme}"></iframe>
 <script>addEventListener('load', () => { const root = frames[0].document.documentElement; document.title = 'beyond ' + (root.scrollWidth - root.clientWidth); });</script>`;
   const requests: string[] = [];
   const server = createServer(({ url = '' }, response) => {
@@ -31,8 +33,14 @@ export async function lookAt(page: string, width: number): Promise<Looked> {
     const address = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const own = process.getuid?.() === 0 ? ['--no-sandbox'] : [];
     const flags = ['--headless', '--disable-gpu', `--user-data-dir=${profile}`, ...QUIET, ...own];
-    const { stdout } = await execa('chromium', [...flags, '--dump-dom', `${address}/`]);
-    return { beyond: Number(/<title>beyond (\d+)/.exec(stdout)?.[1]), requests };
+    const picture = join(profile, 'window.png');
+    const window = [
+      `--window-size=${width},1000`,
+      `--blink-settings=preferredColorScheme=${scheme === 'dark' ? 0 : 1}`,
+      `--screenshot=${picture}`,
+    ];
+    const { stdout } = await execa('chromium', [...flags, ...window, '--dump-dom', `${address}/`]);
+    return { beyond: Number(/<title>beyond (\d+)/.exec(stdout)?.[1]), requests, screenshot: await readFile(picture) };
   } finally {
     server.close();
     server.closeAllConnections();
