@@ -4,22 +4,24 @@ import { root } from '../test/setup.mjs';
 import { rounded } from './results.mjs';
 
 export const KUBECTL = '/opt/slipway/bin/kubectl --kubeconfig=/etc/kubernetes/super-admin.conf';
-const MODES = ['new', 'kept', 'service'];
+/** By name: the mode of test/helpers/client.py, and the Service that it asks. */
+const CLIENTS = { new: ['new'], kept: ['kept'], watch: ['watch'], service: ['service', 'web'], gated: ['service', 'gated'] };
 
 /** Two pods on different nodes that answer over HTTP, behind a Service; one of them may be away at a time. */
-const workload = (image) => `
+const workload = (name, { image, gates = [] }) => `
 apiVersion: apps/v1
 kind: Deployment
-metadata: { name: web }
+metadata: { name: ${name} }
 spec:
   replicas: 2
-  selector: { matchLabels: { app: web } }
+  selector: { matchLabels: { app: ${name} } }
   template:
     metadata:
-      labels: { app: web }
+      labels: { app: ${name} }
       annotations: { Corefile: ".:1053 {\\n health :8080 {\\n lameduck 5s\\n }\\n}" }
     spec:
-      topologySpreadConstraints: [{ maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: { matchLabels: { app: web } } }]
+      readinessGates: ${JSON.stringify(gates.map((conditionType) => ({ conditionType })))}
+      topologySpreadConstraints: [{ maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: { matchLabels: { app: ${name} } } }]
       containers:
         - name: web
           image: '${image}'
@@ -32,18 +34,18 @@ spec:
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata: { name: web }
-spec: { maxUnavailable: 1, selector: { matchLabels: { app: web } } }
+metadata: { name: ${name} }
+spec: { maxUnavailable: 1, selector: { matchLabels: { app: ${name} } } }
 ---
 apiVersion: v1
 kind: Service
-metadata: { name: web }
-spec: { selector: { app: web }, ports: [{ port: 80, targetPort: 8080 }] }
+metadata: { name: ${name} }
+spec: { selector: { app: ${name} }, ports: [{ port: 80, targetPort: 8080 }] }
 `;
 
 /**
- * Clients on a worker of an installed cluster: ten rounds a second with a new connection for each request, the same over a kept one, and to a workload behind
- * a Service.
+ * Clients on a worker of an installed cluster: ten rounds a second with a new connection for each request, the same over a kept one, and to two workloads behind
+ * Services, one of them with a readiness gate; and a watch.
  */
 export function clientsOn(lab, worker) {
   const { quiet, slipway } = lab;
@@ -71,12 +73,14 @@ export function clientsOn(lab, worker) {
       const kubeconfig = join(lab.work, 'kubeconfig');
       writeFileSync(kubeconfig, (await quiet`${slipway} kubeconfig -f ${lab.clusterFile}`).stdout);
       const { users, clusters } = (await import('yaml')).parse(readFileSync(kubeconfig, 'utf8'));
+      const image = keptImage('image-coredns');
+      const workloads = [workload('web', { image }), workload('gated', { image, gates: ['example.com/balanced'] })];
       const files = {
         'ca.crt': clusters[0].cluster['certificate-authority-data'],
         'client.crt': users[0].user['client-certificate-data'],
         'client.key': users[0].user['client-key-data'],
         'client.py': readFileSync(join(root, 'test/helpers/client.py')).toString('base64'),
-        'web.yaml': Buffer.from(workload(keptImage('image-coredns'))).toString('base64'),
+        'web.yaml': Buffer.from(workloads.join('---')).toString('base64'),
       };
       const python =
         'DEBIAN_FRONTEND=noninteractive apt-get -q -y install --no-install-recommends python3-minimal libpython3-stdlib >/dev/null';
@@ -88,14 +92,24 @@ export function clientsOn(lab, worker) {
     },
     /** Resolves when all are under way, with how to end them: that gives, for each, its requests, those that failed, and the longest time without an answer. */
     async start() {
-      const address = await kubectl('get service web -o jsonpath={.spec.clusterIP}');
       await exec(worker, 'rm -f /root/client/end*');
-      const clients = MODES.map((mode) => exec(worker, `python3 /root/client/client.py ${mode} bench-${mode} /root/client/end ${address}`));
-      await exec(worker, MODES.map((mode) => `until [ -e /root/client/end.bench-${mode} ]; do sleep 0.1; done`).join('; '));
+      const run = async (name, [mode, service]) => {
+        const address = service === undefined ? '' : await kubectl(`get service ${service} -o jsonpath={.spec.clusterIP}`);
+        return [name, JSON.parse(await exec(worker, `python3 /root/client/client.py ${mode} bench-${name} /root/client/end ${address}`))];
+      };
+      const gates = run('gate', ['gate']);
+      await kubectl('rollout status deployment --timeout=120s');
+      const clients = Object.entries(CLIENTS).map(([name, client]) => run(name, client));
+      await exec(
+        worker,
+        Object.keys(CLIENTS)
+          .map((name) => `until [ -e /root/client/end.bench-${name} ]; do sleep 0.1; done`)
+          .join('; '),
+      );
       return async () => {
         await exec(worker, 'touch /root/client/end');
-        const told = await Promise.all(clients);
-        return Object.fromEntries(MODES.map((mode, i) => [mode, JSON.parse(told[i])]));
+        await gates;
+        return Object.fromEntries(await Promise.all(clients));
       };
     },
   };

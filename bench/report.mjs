@@ -207,17 +207,19 @@ ${measuredOn(described)}
 }
 
 function upgrade({ rows, ...described }) {
+  const all = { ...clients, gated: 'a Service of pods with a readiness gate', watch: 'events of a watch' };
   return `## An upgrade to the next minor of Kubernetes
 
 The same hosts and clients, from one snapshot: by hand and by \`slipway upgrade\`. By hand is \`bench/upgrade.sh\`: all binaries, then one control plane after
 the other, then each node without its pods. Not by hand: a snapshot of etcd, gates, a way back, and a verification.
 
 ${table(
-  ['', ...Object.values(clients), 'containers restarted in their place', 'it took'],
-  rows.map(({ what, clients: saw, restarts, seconds: took }) => [
+  ['', ...Object.values(all), 'containers restarted in their place', 'objects', 'it took'],
+  rows.map(({ what, clients: saw, restarts, same, seconds: took }) => [
     what,
-    ...Object.keys(clients).map((mode) => seen(saw[mode])),
+    ...Object.keys(all).map((mode) => seen(saw[mode])),
     restarts,
+    same ? 'as before' : 'others',
     seconds(took),
   ]),
 )}

@@ -39,9 +39,10 @@ for pid in "${pids[@]}"; do wait "$pid"; done
 for host; do
   [[ $host == cp-* ]] || continue
   # shellcheck disable=SC2086
-  on "$host" "$(swap $servers)
-systemctl restart etcd
-systemctl restart kube-apiserver
+  on "$host" "set -e
+cmp -s /root/new/etcd /opt/slipway/bin/etcd || etcd=etcd
+$(swap $servers)
+systemctl restart \$etcd kube-apiserver
 until /opt/slipway/bin/kubectl --kubeconfig=/etc/kubernetes/super-admin.conf get --raw /readyz >/dev/null 2>&1; do sleep 0.5; done
 systemctl restart kube-controller-manager kube-scheduler"
 done

@@ -5,7 +5,7 @@ import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { controlPlanes, KUBECTL } from '../components/topology.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired } from '../engine/step.ts';
-import { encryptionKeyName, type Rotatable } from '../pki/rotation.ts';
+import { ENCRYPTED_BY, encryptionKeyName, type Rotatable } from '../pki/rotation.ts';
 import type { Authority } from '../pki/types.ts';
 import type { Context } from './context/context.ts';
 import { goesOn } from './issue-certificates.ts';
@@ -66,6 +66,6 @@ const REWRITING = 1800;
 
 /** What is written is encrypted with the new key. */
 function rewriteAll(formerKey: string): Shell {
-  const rewrite = scriptOf('phases/rewrite', { KUBECTL, MARK: `k8s:enc:secretbox:v1:${formerKey}:` });
+  const rewrite = scriptOf('phases/rewrite', { KUBECTL, MARK: `${ENCRYPTED_BY}${formerKey}:` });
   return `s_etcdctl() { ${ETCDCTL} "$@"; }\n${rewrite}${untilDone('s_rewrite', REWRITING - 60)}`;
 }

@@ -16,6 +16,9 @@ export const rotatableName = (name: Rotatable): string => name.replace('.', '-')
 /** How every value in etcd names the key that it was encrypted with. */
 export const encryptionKeyName = (generation: number): string => `key-${generation}`;
 
+/** What stands before that name. */
+export const ENCRYPTED_BY = 'k8s:enc:secretbox:v1:';
+
 /**
  * How something is replaced that others trust, or read with, while all of it is in use. `add`: a new one is accepted beside it. `use`: the new one signs, or
  * encrypts. `drop`: the old one is not accepted any more. `forget`: no host has anything of it. Between two of them the hosts are brought to what is so then.

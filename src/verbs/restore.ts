@@ -13,6 +13,7 @@ import { writeClusterFile } from '../config/replace.ts';
 import { runPipeline, type Finish } from '../engine/pipeline.ts';
 import type { SendParameters, SnapshotToRestore } from '../phases/restore-backup.ts';
 import type { RestoreFrom } from '../phases/restore.ts';
+import { accepted, ENCRYPTED_BY, encryptionKeyName } from '../pki/rotation.ts';
 import { bringBackState } from '../pki/state-files.ts';
 import { stateDirectory } from '../pki/state.ts';
 import { RESTORED_FROM } from '../view/members.ts';
@@ -99,7 +100,7 @@ export function snapshotIn({ manifest, snapshot }: Backup): Snapshot {
 
 /**
  * What the last upgrade has saved before it changed anything. Throws RESTORE_NO_SNAPSHOT (refused) where there is none of the version that the cluster has: an
- * older API server wrote it, and is to read it.
+ * older API server wrote it, and is to read it. Throws as refuseDroppedKey.
  */
 export async function snapshotBeforeUpgrade(open: OpenCluster): Promise<Snapshot> {
   const { context } = await open.gather({ without: 'telling' });
@@ -123,6 +124,7 @@ export async function snapshotBeforeUpgrade(open: OpenCluster): Promise<Snapshot
       where: { host: found.host },
       hint: 'look at the file and its disk there; slipway restore FILE takes a backup',
     });
+  await refuseDroppedKey(open, found);
   const read = (): AsyncIterable<Uint8Array> => {
     const stream = new PassThrough();
     runner.run(sh`cat ${found.path}`, { stdout: stream, silentMs: SILENCE }).then(
@@ -132,6 +134,21 @@ export async function snapshotBeforeUpgrade(open: OpenCluster): Promise<Snapshot
     return stream;
   };
   return { size: Number(size), sha256: sha256!, taken: taken!, read };
+}
+
+/** Unlike a backup, a snapshot brings no keys along. Throws RESTORE_KEY_DROPPED (refused) where nothing in it was encrypted with the oldest key that is left. */
+async function refuseDroppedKey({ state, runner }: OpenCluster, { host, path }: { host: string; path: string }): Promise<void> {
+  const keys = state.inventory().secrets['encryption-key'];
+  if (keys === undefined) return;
+  const mark = `${ENCRYPTED_BY}${encryptionKeyName(accepted(keys)[0]!.generation)}:`;
+  const { code } = await (await runner(host)).run(sh`grep -qF ${mark} ${path}`, { silentMs: SILENCE });
+  if (code === 0) return;
+  throw new SlipwayError(`the Secrets in ${path} are encrypted with a key that slipway secrets rotate has dropped since`, {
+    code: 'RESTORE_KEY_DROPPED',
+    category: 'refused',
+    where: { host },
+    hint: 'a backup of that time has its keys with it: slipway restore FILE',
+  });
 }
 
 /** Gives etcd the data of a snapshot, and makes of the hosts what the cluster file says. Wherever it was ended, it can be begun again. */

@@ -6,22 +6,24 @@ import type { OpenCluster } from './open/cluster.ts';
 import { applying, type ChangingOptions, type PlanningOptions, type Wanted } from './planning.ts';
 import { carryOut, noting } from './run.ts';
 
-type Drain = NonNullable<Context['upgrading']>;
+type Upgrading = NonNullable<Context['upgrading']>;
 
 export interface UpgradeOptions extends ChangingOptions {
   /** What the cluster file is to say when the cluster is there: as `open` has it already. */
   text: string;
-  drain: Drain;
+  upgrading: Upgrading;
 }
 
 /** Takes the cluster to the version that it is opened with, be it the one before, and notes it in the cluster file. */
-export async function upgrade(open: OpenCluster, { text, drain, ...options }: UpgradeOptions): Promise<Finish> {
-  const pipeline = applying(open, { ...options, ...towards(drain) });
+export async function upgrade(open: OpenCluster, { text, upgrading, ...options }: UpgradeOptions): Promise<Finish> {
+  const pipeline = applying(open, { ...options, ...towards(upgrading) });
   return carryOut(open, noting(pipeline, open.file, text), { pays: true });
 }
 
 /** What that would do, looked at as well as the upgrade itself looks. */
-export const planUpgrade = (open: OpenCluster, { drain, ...options }: PlanningOptions & { drain: Drain }): ReturnType<typeof plan> =>
-  plan(open, { ...options, ...towards(drain) });
+export const planUpgrade = (
+  open: OpenCluster,
+  { upgrading, ...options }: PlanningOptions & { upgrading: Upgrading },
+): ReturnType<typeof plan> => plan(open, { ...options, ...towards(upgrading) });
 
-const towards = (drain: Drain): Wanted => ({ playbook: drain.back ? rollback : playbook, upgrading: drain });
+const towards = (upgrading: Upgrading): Wanted => ({ playbook: upgrading.back ? rollback : playbook, upgrading });

@@ -2,37 +2,14 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { artefactsFor, kubernetesVersions } from '../../src/artifacts/catalogue.ts';
-import { defaultCacheDirectory } from '../../src/artifacts/directories.ts';
-import { goSource } from '../../src/artifacts/go/source.ts';
-import { ownArchitecture, printedFlags } from '../../src/artifacts/help.ts';
-import { createStore } from '../../src/artifacts/store.ts';
 import { main } from '../../src/cli/main.ts';
 import { COMPONENT_NAMES } from '../../src/config/component-names.ts';
-import { declarations } from '../../src/components/declare.ts';
-import { flagsFor } from '../../src/phases/steps/install.ts';
+import { unknownFlags } from '../helpers/flags.ts';
+import { NEW } from '../helpers/versions.ts';
 import { fakeIo } from '../unit/init/io.ts';
-import { contextOf } from '../unit/phases/context.ts';
-
-/** The newest version, whose binaries the set-up of this level has built. */
-const version = kubernetesVersions.at(-1)!;
-const store = createStore({ cacheDirectory: defaultCacheDirectory(), source: goSource() });
-
-async function flagsOf(component: string): Promise<string[]> {
-  const artefact = artefactsFor({ kubernetesVersion: version, arch: ownArchitecture()! }).find(({ name }) => name === component)!;
-  const here = await store.here(artefact);
-  return (await printedFlags(await store.path(here!, component)))!;
-}
 
 test.each(COMPONENT_NAMES)('%s prints every flag that we give it', async (component) => {
-  const context = contextOf();
-  const ours = context.cluster.hosts
-    .flatMap((host) => declarations(context, host))
-    .filter((declared) => declared.component.name === component)
-    .flatMap(({ declaration }) => flagsFor(declaration.unit!.flags ?? [], version).map(({ name }) => name));
-  const printed = await flagsOf(component);
-  expect(printed.length).toBeGreaterThan(4);
-  expect(ours.filter((name) => !printed.includes(name))).toEqual([]);
+  expect(await unknownFlags(component, NEW)).toEqual([]);
 });
 
 describe('slipway validate', () => {
@@ -47,7 +24,7 @@ describe('slipway validate', () => {
     await writeFile(
       file,
       `spec:
-  kubernetes: { version: ${version} }
+  kubernetes: { version: ${NEW} }
   hosts:
     - { address: 10.0.0.11, roles: [control-plane, worker] }
   components:

@@ -1,15 +1,13 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { keptImage, kubernetesVersions } from '../../src/artifacts/catalogue.ts';
+import { keptImage } from '../../src/artifacts/catalogue.ts';
 import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
-import { DEFAULT_KUBERNETES_VERSION as NEW } from '../../src/config/schema.ts';
 import { killedAt, whenDone } from '../helpers/apply.ts';
 import { EXITS, mend, spoil } from '../helpers/bad-binary.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
-
-const minorOf = (version: string): number => Number(version.split('.')[1]);
-const OLD = kubernetesVersions.findLast((version) => minorOf(version) === minorOf(NEW) - 1)!;
+import { refused } from '../helpers/refused.ts';
+import { installAt, kubeletVersions, NEW, OLD } from '../helpers/versions.ts';
 
 /** What an upgrade would get stuck at: on the control plane, from which pods can move to the worker. */
 function stuck(): string {
@@ -30,8 +28,7 @@ describe('an upgrade that was killed when the control plane had had its turn', (
   beforeAll(async () => {
     lab = await testLab('upgrade', { hosts: 2 });
     file = join(lab.directory, 'cluster.yaml');
-    await writeFile(file, (await readFile(file, 'utf8')).replace(/^spec:\n/m, `$&  kubernetes: { version: ${OLD} }\n`));
-    await lab.ok('apply', '--yes');
+    await installAt(lab, OLD);
     await lab.kubectl('create secret generic kept --from-literal=word=harbour');
     before = await objects();
   });
@@ -42,7 +39,6 @@ describe('an upgrade that was killed when the control plane had had its turn', (
     lab.kubectl(
       `get node/cp-1 node/w-1 namespace/default namespace/kube-system service/kubernetes secret/kept -o jsonpath='{range .items[*]}{.metadata.uid} {.data.word}{"\\n"}{end}'`,
     );
-  const versions = (): Promise<string> => lab.kubectl("get nodes -o jsonpath='{.items[*].status.nodeInfo.kubeletVersion}'");
 
   test('was refused with nothing touched while it would have got stuck, and said at what', async () => {
     const manifest = `-f - <<'END'\n${stuck()}\nEND`;
@@ -68,6 +64,15 @@ describe('an upgrade that was killed when the control plane had had its turn', (
     await lab.kubectl(`delete ${manifest}`);
   });
 
+  test('was refused without room for both versions', async () => {
+    await lab.on(
+      'w-1',
+      'mkdir /mnt/opt && mount --bind /opt /mnt/opt && mount --make-private /mnt/opt && mount -t tmpfs -o size=300m,mode=0755 tmpfs /opt',
+    );
+    await lab.on('w-1', 'for d in /mnt/opt/*; do mkdir /opt/${d##*/} && mount --bind $d /opt/${d##*/}; done');
+    await refused(lab, [`upgrade --to ${NEW} --yes`], { code: 'UPGRADE_ROOM' }).finally(() => lab.on('w-1', 'umount -Rl /opt /mnt/opt'));
+  });
+
   test('leaves a cluster whose status says so, and whose hosts are mended at the versions that they have', async () => {
     expect(await killedAt(lab, ['upgrade', '--to', NEW, '--yes'], whenDone('cp-1/kube-apiserver/serves'))).toBe('SIGKILL');
     const { stdout } = await lab.ok('status');
@@ -85,21 +90,22 @@ describe('an upgrade that was killed when the control plane had had its turn', (
     const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes').finally(() => mend(lab, program));
     expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/w-1: .*; what ran before was put back, and serves again/)]);
     expect(stderr).toContain('cannot start in this test');
-    expect(await versions()).toBe(`v${NEW} v${OLD}`);
+    expect(await kubeletVersions(lab)).toBe(`v${NEW} v${OLD}`);
     expect(await lab.on('w-1', 'systemctl is-active kube-proxy')).toBe('active');
   });
 
   test('goes on by the same command', async () => {
     await lab.on('w-1', `cp -a /opt/slipway/kubelet/${OLD} /opt/slipway/kubelet/1.30.0`);
     await lab.ok('upgrade', '--to', NEW, '--yes');
-    expect([await versions(), await objects()]).toEqual([`v${NEW} v${NEW}`, before]);
+    expect([await kubeletVersions(lab), await objects()]).toEqual([`v${NEW} v${NEW}`, before]);
     // What a way back needs stays, and nothing older.
     expect(await lab.on('w-1', 'ls /opt/slipway/kubelet')).toBe(`${OLD}\n${NEW}`);
   });
 
   test('can be taken back to the version before, with everything that is in the cluster', async () => {
+    expect((await lab.ok('upgrade', '--rollback', '--plan')).stdout).toContain('slipway upgrade --rollback');
     await lab.ok('upgrade', '--rollback', '--yes');
-    expect([await versions(), await objects()]).toEqual([`v${OLD} v${OLD}`, before]);
+    expect([await kubeletVersions(lab), await objects()]).toEqual([`v${OLD} v${OLD}`, before]);
     expect(JSON.parse(await lab.kubectl('version -o json'))).toMatchObject({ serverVersion: { gitVersion: `v${OLD}` } });
     expect(await readFile(file, 'utf8')).toContain(`version: ${OLD}`);
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
@@ -107,9 +113,15 @@ describe('an upgrade that was killed when the control plane had had its turn', (
 
   test('gets back the data that it had before the upgrade, when somebody asks for them', async () => {
     await lab.kubectl('create configmap later');
+    const withKey = (from: string, to: string): Promise<string> =>
+      lab.on('cp-1', `LC_ALL=C sed -i 's/:v1:${from}:/:v1:${to}:/g' /var/lib/slipway/before-upgrade/${OLD}-to-${NEW}.db`);
+    // As one that was saved before the last rotation.
+    await withKey('key-1', 'key-0');
+    await refused(lab, [`restore --before-upgrade --confirm ${lab.name}`], { code: 'RESTORE_KEY_DROPPED' });
+    await withKey('key-0', 'key-1');
     const { stderr } = await lab.ok('restore', '--before-upgrade', '--confirm', lab.name);
     expect(stderr).toContain('and works');
-    expect([await versions(), await objects()]).toEqual([`v${OLD} v${OLD}`, before]);
+    expect([await kubeletVersions(lab), await objects()]).toEqual([`v${OLD} v${OLD}`, before]);
     expect(await lab.kubectl('get configmap later --ignore-not-found')).toBe('');
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
   });

@@ -1,24 +1,17 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { kubernetesVersions } from '../../src/artifacts/catalogue.ts';
-import { DEFAULT_KUBERNETES_VERSION as NEW } from '../../src/config/schema.ts';
-import { powerOff, powerOn } from '../../src/lab/index.ts';
-import { KUBECTL } from '../../src/components/topology.ts';
-import { killedAt, watched, whenDone } from '../helpers/apply.ts';
+import { killedAt } from '../helpers/apply.ts';
 import { EXITS, HANGS, mend, spoil, withFlags } from '../helpers/bad-binary.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
-
-const minorOf = (version: string): number => Number(version.split('.')[1]);
-const OLD = kubernetesVersions.findLast((version) => minorOf(version) === minorOf(NEW) - 1)!;
+import { installAt, NEW, OLD } from '../helpers/versions.ts';
 
 let lab: TestLab;
 let file: string;
 beforeAll(async () => {
   lab = await testLab('bad-binaries', { hosts: 2 });
   file = join(lab.directory, 'cluster.yaml');
-  await writeFile(file, (await readFile(file, 'utf8')).replace(/^spec:\n/m, `$&  kubernetes: { version: ${OLD} }\n`));
-  await lab.ok('apply', '--yes');
+  await installAt(lab, OLD);
 });
 afterAll(() => lab.down());
 
@@ -69,20 +62,6 @@ describe('an upgrade to a program that does not do its work puts the one before 
     expect(stderr).toMatch(script === EXITS ? /\| +Error: cannot start in this test/ : /^ +\| \S/m);
     expect(await runs('cp-1', name)).toBe(before);
     await isWell();
-  });
-
-  test.each([
-    ['cp-1', 'kube-apiserver'],
-    ['w-1', 'kubelet'],
-  ])('and goes on where %s has lost its power while its %s had its turn', async (host, name) => {
-    const isMoment = whenDone(`${host}/${name}/unit`);
-    const { exitCode } = await watched(lab, ['upgrade', '--to', NEW, '--yes'], async (event) => {
-      if (isMoment(event)) await powerOff({ name: lab.name, host });
-    });
-    expect(exitCode).not.toBe(0);
-    await powerOn({ name: lab.name, host });
-    await lab.on('cp-1', `timeout 120 sh -c 'until ${KUBECTL} get --raw /readyz; do sleep 1; done'`);
-    await lab.on(host, "timeout 120 sh -c 'until systemctl is-active kubelet; do sleep 1; done'");
   });
 
   test('and goes on when it does', async () => {

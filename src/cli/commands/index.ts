@@ -140,6 +140,11 @@ export const commands: readonly CommandSpec[] = [
       { flags: '--to <version>', description: 'default: the newest patch of the running minor, else of the next one' },
       { flags: '--plan', description: 'only look: what stands in the way, and every step in its order', default: false },
       { flags: '--rollback', description: 'back to the version that the cluster had before its last upgrade', default: false },
+      {
+        flags: '--max-unavailable <nodes>',
+        description: 'how many nodes have their turn at once, such as 3 or 20%; default: as the cluster file says',
+      },
+      { flags: '--keep <count>', description: 'how many earlier versions of each program and image stay on the hosts', default: '1' },
       // Pods that were to take their place may be on a node that has just died: Kubernetes gives them up after 350 s.
       { flags: '--drain-timeout <seconds>', description: 'how long pods may take to leave a node', default: '420' },
       {

@@ -1,5 +1,7 @@
 import { SlipwayError } from '../../base/errors.ts';
+import type { Cluster } from '../../config/cluster.ts';
 import { setField } from '../../config/edit.ts';
+import { percentage } from '../../config/fields.ts';
 import { readClusterFile } from '../../config/load.ts';
 import { parseCluster } from '../../config/parse.ts';
 import { waysFrom } from '../../verbs/guards/versions.ts';
@@ -27,29 +29,53 @@ export const upgrade: Handler = async ({ options: given }, io) => {
       category: 'usage',
       hint: 'slipway status shows which one that is',
     });
+  const upgrading = {
+    back,
+    force: given['force'] === true,
+    timeout: wholeNumber(given['drainTimeout'], '--drain-timeout'),
+    keep: wholeNumber(given['keep'], '--keep'),
+  };
+  const rollout = rolloutOption(given['maxUnavailable'] as string | undefined);
   const to = told ?? (await proposed({ options, io }, back ? 'back' : 'next'));
   const text = setField(before, ['spec', 'kubernetes', 'version'], to);
-  const loaded = parseCluster(text, options.file);
-  const drain = { back, force: given['force'] === true, timeout: wholeNumber(given['drainTimeout'], '--drain-timeout') };
-  const note = await lastUpgrade(io, loaded.cluster.name);
+  const { cluster, ...parsed } = parseCluster(text, options.file);
+  const loaded = { ...parsed, cluster: { ...cluster, rollout: rollout ?? cluster.rollout } };
+  const note = await lastUpgrade(io, cluster.name);
   return withSession('upgrade', { options, io, loaded }, async (session) => {
     if (given['plan'] === true) {
-      const { plan, diffs, document: data } = await planUpgrade(session, { ...options, drain });
+      const { plan, diffs, document: data } = await planUpgrade(session, { ...options, upgrading });
       await session.settleDisplay();
       const shown = (): string =>
         [
           ...(note === undefined ? [] : [note, '']),
-          planText(plan, { paint: painter(io.color.stdout), details: options.verbose, diffs, next: `slipway upgrade --to ${to}` }),
+          planText(plan, {
+            paint: painter(io.color.stdout),
+            details: options.verbose,
+            diffs,
+            next: `slipway upgrade ${back ? '--rollback' : `--to ${to}`}`,
+          }),
         ].join('\n');
       io.stdout.write(formatted(options.output, { text: shown, data, exact: true }));
       return exitCodes.ok;
     }
-    const finish = await upgradeCluster(session, { ...options, text, drain, confirm: confirmPlan(session, { options, io, note }) });
+    const finish = await upgradeCluster(session, { ...options, text, upgrading, confirm: confirmPlan(session, { options, io, note }) });
     return ending(session, { finish, options, io }, (took) =>
       finish.kind === 'unchanged' ? `Nothing to change: the cluster runs ${to} (${took}).` : `Done in ${took}: the cluster runs ${to}.`,
     );
   });
 };
+
+/** For this run alone: the cluster file stays as it is. Throws OPTION_INVALID (usage). */
+function rolloutOption(nodes: string | undefined): Cluster['rollout'] | undefined {
+  if (nodes === undefined) return undefined;
+  if (percentage.safeParse(nodes).success) return { maxUnavailable: nodes };
+  if (/^[1-9]\d*$/.test(nodes)) return { maxUnavailable: Number(nodes) };
+  throw new SlipwayError(`--max-unavailable wants a number of nodes or a percentage, not ${nodes}`, {
+    code: 'OPTION_INVALID',
+    category: 'usage',
+    hint: 'for instance --max-unavailable 3, or --max-unavailable 20%',
+  });
+}
 
 /** What runs decides where a cluster goes: its file may say what an upgrade did not come to. Throws NOTHING_TO_UPGRADE, NOTHING_TO_ROLL_BACK (refused). */
 async function proposed({ options, io }: SessionOptions, where: 'next' | 'back'): Promise<string> {

@@ -27,8 +27,8 @@ export interface Context {
   skipped?: readonly { host: Host; error: SlipwayError }[] | undefined;
   /** What must be changed on all nodes at once, and cuts pods off from each other meanwhile, may be. */
   outageAccepted?: boolean | undefined;
-  /** In an upgrade: how pods are asked to leave nodes; `back`: to the version before. */
-  upgrading?: (Pick<DrainOptions, 'force' | 'timeout'> & { back?: boolean }) | undefined;
+  /** In an upgrade: how pods are asked to leave nodes; `back`: to the version before; `keep`: how many earlier versions stay on the hosts, by default one. */
+  upgrading?: (Pick<DrainOptions, 'force' | 'timeout'> & { back?: boolean; keep?: number }) | undefined;
   /** Certificates that somebody wants anew, however long they last; keyed as in the inventory. */
   renewing?: ReadonlySet<string> | undefined;
   /** What goes one stage further in its rotation with this plan. */

@@ -12,7 +12,7 @@ import { artefactVersion } from '../deliver-artifacts.ts';
 import { readyStep } from '../steps/step-ids.ts';
 import { versionLeft } from './save-etcd.ts';
 
-/** The version before stays: a way back needs it. */
+/** The version before stays: a way back needs it. So do as many before that as somebody wants. */
 export const prune: Phase<Context> = {
   id: 'prune',
   title: 'Remove old versions',
@@ -48,7 +48,7 @@ function outdatedOn(context: Context, host: Host): { name: string; version: stri
   const before = versionLeft(context);
   if (before === undefined || !kubernetesVersions.includes(before)) return [];
   const row = componentVersions(before);
-  return Object.keys(stateOf(context, host).artefacts).flatMap((key) => {
+  const older = Object.keys(stateOf(context, host).artefacts).flatMap((key) => {
     const [name = '', version = ''] = key.split('/');
     const kept = [versionOf(name, row), artefactVersion(context, host, name)];
     const isOld =
@@ -57,4 +57,8 @@ function outdatedOn(context: Context, host: Host): { name: string; version: stri
       kept.every((each) => semver.lt(version, each));
     return isOld ? [{ name, version }] : [];
   });
+  const spared = (context.upgrading?.keep ?? 1) - 1;
+  return older.filter(
+    ({ name, version }) => older.filter((other) => other.name === name && semver.gt(other.version, version)).length >= spared,
+  );
 }

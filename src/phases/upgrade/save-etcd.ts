@@ -1,7 +1,8 @@
-import { quote } from '../../base/quote.ts';
-import { etcd, LOCAL_ETCDCTL } from '../../components/etcd.ts';
+import { sh } from '../../base/quote.ts';
+import { scriptOf } from '../../base/scripts.ts';
+import { etcd, SNAPSHOT_SCRIPT } from '../../components/etcd.ts';
 import { serverComponents } from '../../components/index.ts';
-import { BIN, isEtcdMember } from '../../components/topology.ts';
+import { isEtcdMember } from '../../components/topology.ts';
 import type { Phase } from '../../engine/phase.ts';
 import type { Desired } from '../../engine/step.ts';
 import { oldest } from '../context/versions.ts';
@@ -19,7 +20,7 @@ const KEPT = 2;
 export const saveEtcd: Phase<Context> = {
   id: 'save-etcd',
   title: 'Save what etcd has',
-  summary: 'Waits until every host has all that it needs, and saves a snapshot of etcd on one member.',
+  summary: 'Waits until every host has all that it needs, and saves a snapshot of etcd on one member, proven as that of a backup is.',
   plan(context): Desired[] {
     const planned = plannedHosts(context);
     const host = planned.find((each) => isEtcdMember(each) && isLoaded(context, each, `${etcd.name}.service`));
@@ -28,21 +29,20 @@ export const saveEtcd: Phase<Context> = {
     const from = versionLeft(context) ?? to;
     const file = `${SNAPSHOTS}/${snapshotName({ from, to })}`;
     // An upgrade that goes on would save what has happened since it began.
-    const keeps = versionsRunning(context).includes(to) ? `[ ! -s ${quote(file)} ] || exit 0\n` : '';
+    const keeps = versionsRunning(context).includes(to) ? sh`[ ! -s ${file} ] || exit 0\n` : '';
+    const save =
+      context.render(SNAPSHOT_SCRIPT.template, SNAPSHOT_SCRIPT.data) +
+      scriptOf('phases/keep-snapshot', { DIRECTORY: SNAPSHOTS, FILE: file, KEPT });
     return [
       {
         id: savedStep(host),
         host: host.name,
-        summary: `save a snapshot of etcd in ${file}`,
+        summary: `save a snapshot of etcd in ${file}, and try it`,
         action: {
           kind: 'script',
-          script: `${keeps}umask 077
-mkdir -p ${SNAPSHOTS}
-${LOCAL_ETCDCTL} --command-timeout=300s snapshot save ${quote(`${file}.new`)}
-${BIN}/etcdutl snapshot status ${quote(`${file}.new`)}
-mv ${quote(`${file}.new`)} ${quote(file)}
-ls -t ${SNAPSHOTS}/*.db | tail -n +${KEPT + 1} | while read -r s_f; do rm -f "$s_f"; done`,
-          timeoutSeconds: 300,
+          // In a shell of its own, which lowers its priority.
+          script: keeps + sh`sh -c ${save}`,
+          timeoutSeconds: 3600,
         },
         after: planned.flatMap((each) =>
           [...artefactNames(context, each), ...neededForTurn(context, each)].map((name) => deliveryStep(each, name)),

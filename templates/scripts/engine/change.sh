@@ -23,7 +23,9 @@ s_recall() {
 }
 s_undo() {
   while IFS= read -r s_p; do
-    if [ -e "$KEPT/files$s_p" ] || [ -L "$KEPT/files$s_p" ]; then cp -a "$KEPT/files$s_p" "$s_p.slipway-new" && mv -fT "$s_p.slipway-new" "$s_p"
+    if [ -e "$KEPT/files$s_p" ] || [ -L "$KEPT/files$s_p" ]; then
+      # A disk that is full may be why it failed, and still takes another name for a file.
+      { cp -a "$KEPT/files$s_p" "$s_p.slipway-new" || ln -fP "$KEPT/files$s_p" "$s_p.slipway-new"; } && mv -fT "$s_p.slipway-new" "$s_p"
     elif [ ! -d "$s_p" ]; then rm -f "$s_p"; fi || echo "could not put back $s_p"
   done <"$KEPT/paths"
   cat "$KEPT/record" >>"$RECORD"

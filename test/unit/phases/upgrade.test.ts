@@ -89,6 +89,18 @@ test('an upgrade removes what is older than the version before, at its end', () 
   expect(isBehind(steps, pruned!.id, 'w-2/ready/units')).toBe(true);
 });
 
+test('an upgrade leaves as many earlier versions as it is told to keep', () => {
+  const context = going('1.36.3', '1.37.2');
+  const { artefacts, ...state } = context.states['w-1']!;
+  const old = { 'kubelet/1.34.4': 'x', 'kubelet/1.35.4': 'x', 'image-pause/3.9.0': 'x' };
+  const states = { ...context.states, 'w-1': { ...state, artefacts: { ...artefacts, ...old } } };
+  const pruned = (keep: number): string[] =>
+    stepsOf({ ...context, states, upgrading: { ...context.upgrading!, keep } }).flatMap(({ phase, summary }) =>
+      phase === 'prune' ? [summary] : [],
+    );
+  expect([pruned(2), pruned(3)]).toEqual([['remove kubelet 1.34.4'], []]);
+});
+
 describe('the way back', () => {
   const back: Context = { ...going('1.37.2', '1.36.3'), upgrading: { force: false, timeout: 300, back: true } };
   const { steps } = makePlan(rollback, back, back.states);

@@ -1,0 +1,24 @@
+import { expect } from '@jest/globals';
+import { artefactsFor } from '../../src/artifacts/catalogue.ts';
+import { defaultCacheDirectory } from '../../src/artifacts/directories.ts';
+import { goSource } from '../../src/artifacts/go/source.ts';
+import { ownArchitecture, printedFlags } from '../../src/artifacts/help.ts';
+import { createStore } from '../../src/artifacts/store.ts';
+import { declarations } from '../../src/components/declare.ts';
+import { flagsFor } from '../../src/phases/steps/install.ts';
+import { contextOf } from '../unit/phases/context.ts';
+
+/** The flags that a component gets with this version of Kubernetes, and that its binary does not print. Builds it where the cache lacks it. */
+export async function unknownFlags(component: string, version: string): Promise<string[]> {
+  const store = createStore({ cacheDirectory: defaultCacheDirectory(), source: goSource() });
+  const artefacts = artefactsFor({ kubernetesVersion: version, arch: ownArchitecture()! });
+  const [binary] = await store.resolve(artefacts.filter(({ name }) => name === component));
+  const printed = (await printedFlags(await store.path(binary!, component)))!;
+  expect(printed.length).toBeGreaterThan(4);
+  const context = contextOf(`  kubernetes: { version: ${version} }`);
+  return context.cluster.hosts
+    .flatMap((host) => declarations(context, host))
+    .filter((declared) => declared.component.name === component)
+    .flatMap(({ declaration }) => flagsFor(declaration.unit!.flags ?? [], version).map(({ name }) => name))
+    .filter((name) => !printed.includes(name));
+}
