@@ -86,7 +86,8 @@ function typeOf(shape: JsonSchema): string {
   if (shape.type === 'array')
     return `list of ${shape.items === undefined ? 'anything' : [...new Set(alternatives(shape.items).map(typeOf))].join(' | ')}`;
   if (shape.type === 'object') return 'mapping';
-  if (shape.type === 'integer' && shape.minimum !== undefined && shape.maximum !== undefined) return `${shape.minimum}..${shape.maximum}`;
+  if (shape.type === 'integer' && shape.minimum !== undefined && shape.maximum !== undefined)
+    return shape.maximum === Number.MAX_SAFE_INTEGER ? `${shape.minimum} or more` : `${shape.minimum}..${shape.maximum}`;
   const types = Array.isArray(shape.type) ? shape.type : [shape.type ?? ''];
   return types
     .map((type) => ({ string: 'text', integer: 'whole number', number: 'number', boolean: 'true | false' })[type] ?? 'anything')
