@@ -23,7 +23,8 @@ const WEB = `{ apiVersion: v1, kind: ConfigMap, metadata: { name: web }, data: {
 
 /** The pods of a node as its runtime has them, and when that was started. */
 const RUNNING = 'crictl ps -q --name web; systemctl show -p ActiveEnterTimestampMonotonic containerd';
-const TOKEN = 'cat $(grep -ls . /var/lib/kubelet/pods/*/volumes/kubernetes.io~projected/kube-api-access-*/token | head -n 1)';
+/** Of the workload: the cluster's own pods start anew. */
+const TOKEN = 'cd /var/lib/kubelet/pods/*/containers/web && cat ../../volumes/kubernetes.io~projected/kube-api-access-*/token';
 const OBJECTS = "get secrets,daemonsets,pods,nodes,serviceaccounts,services -o jsonpath='{.items[*].metadata.uid}'";
 
 describe('a cluster that has lost all its control planes with their disks', () => {

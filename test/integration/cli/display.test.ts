@@ -102,11 +102,14 @@ const halfway: EngineEvent[] = [
   { code: 'delivery', host: 'w-1', phase: 'deliver-artifacts', sent: 12_000_000, size: 96_000_000 },
 ];
 
+/** In the very first picture all phases wait. */
+const HALFWAY = /› Deliver.* 43 of 260 MB/;
+
 describe('a run in a terminal', () => {
   test.each([60, 80, 200])('of %d columns', async (columns) => {
     await open(columns);
     display.tell(...halfway);
-    expect(await picture(/43 of 260 MB/)).toMatchSnapshot();
+    expect(await picture(HALFWAY)).toMatchSnapshot();
     display.tell({
       code: 'warning',
       host: 'w-2',
@@ -123,7 +126,7 @@ describe('a run in a terminal', () => {
   test('that is resized while it goes on shows one picture, and not the remains of others', async () => {
     await open(80);
     display.tell(...halfway);
-    const before = await picture(/43 of 260 MB/);
+    const before = await picture(HALFWAY);
     let next = 12;
     for (const [columns, rows] of [
       [60, 24],
@@ -133,7 +136,7 @@ describe('a run in a terminal', () => {
     ] as const) {
       await display.resize(columns, rows);
       display.tell(...done(plan.steps[next++]!));
-      await display.until(/43 of 260 MB/);
+      await display.until(HALFWAY);
     }
     display.tell({ code: 'delivery', host: 'w-1', phase: 'deliver-artifacts', sent: 13_000_000, size: 96_000_000 });
     const after = await picture(/44 of 260 MB/);
@@ -144,13 +147,13 @@ describe('a run in a terminal', () => {
   test('has colours, and none with NO_COLOR', async () => {
     await open(80);
     display.tell(...halfway);
-    await display.until(/43 of 260 MB/);
+    await display.until(HALFWAY);
     expect(await display.lines({ colours: true })).toContain('\u001b[32m✔');
     await display.close();
     stop();
     await open(80, { env: { NO_COLOR: '1' } });
     display.tell(...halfway);
-    await display.until(/43 of 260 MB/);
+    await display.until(HALFWAY);
     expect(await display.lines({ colours: true })).not.toContain('\u001b[');
   });
 
@@ -160,7 +163,7 @@ describe('a run in a terminal', () => {
     const rest = plan.steps.filter(({ host, lane }) => host === 'w-1' && lane === 'main').slice(8);
     display.tell(...halfway, { code: 'step.failed', step: nameOf(lost), message: 'the connection to w-1 was lost', evidence: '' });
     display.tell(...rest.map((step): EngineEvent => ({ code: 'step.skipped', step: nameOf(step), because: lost.id })));
-    expect(await picture(/was lost/)).toMatchSnapshot();
+    expect(await picture(/✖ Deliver.*was lost/)).toMatchSnapshot();
     display.end();
     expect(await picture(/exit code 0/)).toMatchSnapshot();
   });
@@ -168,7 +171,7 @@ describe('a run in a terminal', () => {
   test('answers the first Ctrl-C at once, and leaves at the second with what to do', async () => {
     await open(80);
     display.tell(...halfway);
-    await display.until(/43 of 260 MB/);
+    await display.until(HALFWAY);
     await display.press('C-c');
     expect((await picture(/again to leave/)).trimEnd()).toMatch(/\nFinishing 2 running steps; Ctrl-C again to leave now\.$/);
     await display.press('C-c');
