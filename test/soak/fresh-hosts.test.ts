@@ -18,6 +18,7 @@ const WEB = `{ apiVersion: v1, kind: ConfigMap, metadata: { name: web }, data: {
 { apiVersion: v1, kind: Service, metadata: { name: web }, spec: { selector: { app: web }, ports: [{ port: 80, targetPort: 8080 }] } }
 ---
 { apiVersion: apps/v1, kind: DaemonSet, metadata: { name: web }, spec: { selector: { matchLabels: { app: web } }, template: { metadata: { labels: { app: web } }, spec: {
+  automountServiceAccountToken: true,
   containers: [{ name: web, image: '${keptImage('image-coredns')}', args: [-conf, /web/Corefile], readinessProbe: { httpGet: { path: /health, port: 8080 } }, volumeMounts: [{ name: web, mountPath: /web }] }],
   volumes: [{ name: web, configMap: { name: web } }] } } } }`;
 
