@@ -1,5 +1,5 @@
 import { groupBy } from '../base/group.ts';
-import { sh } from '../base/quote.ts';
+import { sh, type Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { several } from '../base/words.ts';
 import { flanneld } from '../components/flanneld.ts';
@@ -37,19 +37,33 @@ export const nodes: Phase<Context> = {
       needs: hosts.map(readyStep),
       after: [apiStep(observer), ...hosts.map(registerStep)],
     }));
-    return [...registers, ...settings, ...(registers.length > 0 && hasNewServersOnly(context) ? [servicesAnew(observer, registers)] : [])];
+    return [
+      ...registers,
+      ...settings,
+      ...(registers.length > 0 && hasNewServersOnly(context) ? [servicesAnew(context, observer, registers)] : []),
+    ];
   },
 };
 
 const hasNewServersOnly = (context: Context): boolean =>
   !controlPlanes(context.cluster).some((host) => isLoaded(context, host, `${kubeApiserver.name}.service`));
 
+/**
+ * Shell text that starts cluster services anew on restored data. Nodes of the backup that have left the cluster file count as ready, and would get their pods, until
+ * the controller manager has missed them for 50 s (--node-monitor-grace-period).
+ */
+export function restartAfterRestore({ cluster }: Context): Shell {
+  const others: Shell = sh`grep -vxF ${cluster.hosts.flatMap(({ name }) => ['-e', `node/${name}`])}`;
+  return `${KUBECTL} get nodes -o name | ${others} | xargs -r timeout 90 ${KUBECTL} wait --for=condition=Ready=Unknown --timeout=90s || :
+${RESTART_OWN}`;
+}
+
 /** Where nodes have outlived all API servers; their pods find the new ones when kube-proxy knows them. */
-const servicesAnew = (observer: Host, registers: readonly Desired[]): Desired => ({
+const servicesAnew = (context: Context, observer: Host, registers: readonly Desired[]): Desired => ({
   id: stepId(observer.name, 'addons', 'anew'),
   host: observer.name,
   summary: 'start cluster services anew, which have waited for the API',
-  action: { kind: 'script', script: RESTART_OWN },
+  action: { kind: 'script', script: restartAfterRestore(context) },
   needs: registers.map(({ id }) => id),
 });
 

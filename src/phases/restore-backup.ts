@@ -10,11 +10,10 @@ import type { Phase } from '../engine/phase.ts';
 import { OPERATOR, stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
 import { keptData, peerUrl, RESTORED_FROM, restoredFrom } from '../view/members.ts';
 import type { Context } from './context/context.ts';
-import { REGISTER } from './nodes.ts';
+import { REGISTER, restartAfterRestore } from './nodes.ts';
 import { LOG_BYTES, restoredData, START_API } from './restore.ts';
 import { isLoaded } from './rollout/turn.ts';
 import { installOn } from './steps/install.ts';
-import { RESTART_OWN } from './steps/manifests.ts';
 
 /** The snapshot of a backup, as far as a plan needs it. */
 export interface SnapshotToRestore {
@@ -124,7 +123,7 @@ echo ${quote(name)} >${RESTORED_FROM}`,
       ...servers.slice(0, 1).map((host) =>
         script(host, 'services', {
           summary: 'start cluster services anew, which have waited longer each time before they asked for the API again',
-          text: RESTART_OWN,
+          text: restartAfterRestore(context),
           needs: servers.map((server) => step(server, 'api')),
         }),
       ),

@@ -64,6 +64,7 @@ wait`;
   test('in all of these', () => {
     const ids = concerned('-PWNED-').map(([id]) => id.replaceAll(/\d?-PWNED-/g, 'X'));
     expect([...new Set(ids)].sort()).toEqual([
+      'X/addons/anew',
       'X/etcd/add-X',
       'X/etcd/promote-X',
       'X/flannel-store/users',
