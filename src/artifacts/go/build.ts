@@ -1,5 +1,6 @@
 import { createWriteStream } from 'node:fs';
 import { mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
+import { availableParallelism, totalmem } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -23,6 +24,17 @@ export interface Bench {
 
 /** File name to path of what was built. Throws as `run` does. */
 export async function buildGo(build: GoBuild, bench: Bench): Promise<Record<string, string>> {
+  const out = await compile(['build'], build, bench);
+  const outputs: Record<string, string> = {};
+  for (const [file, path] of Object.entries(build.packages)) {
+    outputs[file] = join(bench.directory, file);
+    await rename(join(out, outputName(path)), outputs[file]);
+  }
+  return outputs;
+}
+
+/** Runs a command of `go` that makes programs of packages, and returns the directory that they are in. Throws as `run` does. */
+export async function compile(command: readonly string[], build: GoBuild, bench: Bench): Promise<string> {
   const module = await downloadModule(build, bench);
   await writeFile(join(bench.directory, 'go.mod'), goModFor(build, await readFile(module.GoMod, 'utf8')));
   const out = join(bench.directory, 'out');
@@ -33,11 +45,13 @@ export async function buildGo(build: GoBuild, bench: Bench): Promise<Record<stri
   await run({
     program: 'go',
     args: [
-      'build',
+      ...command,
       '-v',
       '-mod=mod',
       '-trimpath',
       '-buildvcs=false',
+      // What the linker is told to drop need not be made.
+      '-gcflags=all=-dwarf=false',
       '-tags',
       build.tags.join(','),
       '-ldflags',
@@ -49,6 +63,7 @@ export async function buildGo(build: GoBuild, bench: Bench): Promise<Record<stri
     cwd: bench.directory,
     env: {
       ...bench.toolchain.env,
+      ...collectingSeldom(),
       GOARCH: bench.arch,
       CGO_ENABLED: build.cgo === 'static' ? '1' : '0',
       ...(build.cgo === 'static' ? { CC: compilerFor(bench.arch, bench.toolchain) } : {}),
@@ -56,13 +71,14 @@ export async function buildGo(build: GoBuild, bench: Bench): Promise<Record<stri
     signal: bench.signal,
     onErrorLine: (line) => void (isPackage(line) && bench.onCompiled?.(++compiled)),
   });
+  return out;
+}
 
-  const outputs: Record<string, string> = {};
-  for (const [file, path] of Object.entries(build.packages)) {
-    outputs[file] = join(bench.directory, file);
-    await rename(join(out, outputName(path)), outputs[file]);
-  }
-  return outputs;
+/** Compilers, one for each processor, may fill half of the machine's memory before they hurry to free it: https://go.dev/doc/gc-guide */
+function collectingSeldom(): Record<string, string> {
+  const bytes = Math.floor(totalmem() / 2 / availableParallelism());
+  // The linker of an API server holds that much, and would do little but collect.
+  return bytes < 3 * 2 ** 30 ? {} : { GOGC: '400', GOMEMLIMIT: String(bytes) };
 }
 
 /** Compiles and links with the flags of upstream's build/pause/Makefile; returns the path of the binary. */
