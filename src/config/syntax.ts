@@ -87,6 +87,19 @@ export function parseTaint(text: string): { key: string; value: string; effect: 
   return match === null ? undefined : { key: match[1]!, value: match[2] ?? '', effect: match[3]! };
 }
 
+/** What Corefiles of older clusters have, and with which the CoreDNS of the catalogue does not start: by its release notes, https://coredns.io/tags/release/ */
+const removedFromCoredns = [
+  { found: /^\s*proxy\s/m, what: 'the plugin proxy', since: '1.5.0', suggestion: 'forward in its place' },
+  { found: /^\s*federation\s/m, what: 'the plugin federation', since: '1.7.0', suggestion: 'it without' },
+  { found: inKubernetes('upstream'), what: 'upstream in kubernetes', since: '1.7.0', suggestion: 'it without that line' },
+  { found: inKubernetes('resyncperiod'), what: 'resyncperiod in kubernetes', since: '1.7.0', suggestion: 'it without that line' },
+  { found: inKubernetes('transfer'), what: 'transfer in kubernetes', since: '1.8.0', suggestion: 'transfer { to ADDRESS } beside it' },
+];
+
+function inKubernetes(option: string): RegExp {
+  return new RegExp(`^\\s*kubernetes\\b.*\\{[^}]*^\\s*${option}\\s`, 'm');
+}
+
 /** What would keep CoreDNS from serving the cluster with this Corefile; the rest is for CoreDNS to judge. */
 export function corefileComplaint(text: string): { complaint: string; suggestion?: string } | undefined {
   const lines = text.replaceAll(/#.*$/gm, '');
@@ -97,6 +110,8 @@ export function corefileComplaint(text: string): { complaint: string; suggestion
       complaint: 'has no server block on port 1053, where the Service sends what pods ask',
       suggestion: 'the block as .:1053 { ... }',
     };
+  const removed = removedFromCoredns.find(({ found }) => found.test(lines));
+  if (removed) return { complaint: `has ${removed.what}, which CoreDNS ${removed.since} has removed`, suggestion: removed.suggestion };
   const missing = ['health', 'ready'].find((plugin) => !new RegExp(`^\\s*${plugin}(\\s+:\\d+)?\\s*(\\{|$)`, 'm').test(lines));
   return missing === undefined
     ? undefined

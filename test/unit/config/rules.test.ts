@@ -487,6 +487,17 @@ const PROBLEMS: [string, string, string[]][] = [
         'Write the block as .:1053 { ... }.',
       ],
       ['.:1053 {\\n health\\n}', 'has no plugin ready, which the kubelet asks whether the pod is well', 'Write a line with ready.'],
+      ['.:1053 {\\n proxy . 192.0.2.53\\n}', 'has the plugin proxy, which CoreDNS 1.5.0 has removed', 'Write forward in its place.'],
+      [
+        '.:1053 {\\n kubernetes {\\n ttl 30\\n upstream\\n }\\n}',
+        'has upstream in kubernetes, which CoreDNS 1.7.0 has removed',
+        'Write it without that line.',
+      ],
+      [
+        '.:1053 {\\n kubernetes {\\n }\\n transfer {\\n }\\n}',
+        'has no plugin health, which the kubelet asks whether the pod is well',
+        'Write a line with health.',
+      ],
       ['.:1053 {\\n health {\\n ready\\n}', 'has a brace without its other half', undefined],
     ] as const
   ).map(([text, complaint, hint]): [string, string, string[]] => [
