@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { kubernetesVersions } from '../../src/artifacts/catalogue.ts';
 import { ladder } from '../../src/verbs/guards/versions.ts';
+import { QUICK_SPECS, quickConformance } from '../helpers/conformance.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { refused } from '../helpers/refused.ts';
 import { installAt, kubeletVersions, NEW } from '../helpers/versions.ts';
@@ -24,6 +25,13 @@ describe('the oldest version that Slipway knows', () => {
     await lab.ok('verify', '--deep');
     expect(await kubeletVersions(lab)).toBe(`v${version} v${version}`);
     expect(await lab.kubectl("get secret kept -o jsonpath='{.data.word}'")).toBe('aGFyYm91cg==');
+  });
+
+  test('has become a cluster that passes upstream’s quick conformance specs', async () => {
+    const specs = await quickConformance(lab, NEW);
+    process.stderr.write(`${specs.length} conformance specs were run\n`);
+    expect(specs.filter(({ failure }) => failure !== undefined)).toEqual([]);
+    expect(QUICK_SPECS.filter((part) => !specs.some(({ name }) => name.includes(part)))).toEqual([]);
   });
 
   test('and all after it knew every field of their files', async () => {
