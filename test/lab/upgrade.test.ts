@@ -1,11 +1,12 @@
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { keptImage } from '../../src/artifacts/catalogue.ts';
 import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
-import { killedAt, whenDone } from '../helpers/apply.ts';
+import { powerOff, powerOn } from '../../src/lab/index.ts';
+import { killedAt, watched, whenDone } from '../helpers/apply.ts';
 import { EXITS, mend, spoil } from '../helpers/bad-binary.ts';
-import { testLab, type TestLab } from '../helpers/lab.ts';
+import { testLab, type Finished, type TestLab } from '../helpers/lab.ts';
 import { refused } from '../helpers/refused.ts';
 import { installAt, kubeletVersions, NEW, OLD } from '../helpers/versions.ts';
 
@@ -73,6 +74,26 @@ describe('an upgrade that was killed when the control plane had had its turn', (
     await refused(lab, [`upgrade --to ${NEW} --yes`], { code: 'UPGRADE_ROOM' }).finally(() => lab.on('w-1', 'umount -Rl /opt /mnt/opt'));
   });
 
+  test.each([
+    ['a flag', 'kubelet: { args: { event-storage-age-limit: default=0 } }'],
+    ['a feature gate', 'kube-apiserver: { args: { feature-gates: SidecarContainers=true } }'],
+  ])('was refused with %s that the new version has removed', async (_, settings) => {
+    const text = await readFile(file, 'utf8');
+    await writeFile(file, `${text}  components: { ${settings} }\n`);
+    try {
+      await lab.ok('validate');
+      await refused(lab, [`upgrade --to ${NEW} --yes`], { code: 'CLUSTER_FILE_INVALID', exits: 3 });
+    } finally {
+      await writeFile(file, text);
+    }
+  });
+
+  test('was refused with a node whose kubelet would have been too old', async () => {
+    const node = '{ apiVersion: v1, kind: Node, metadata: { name: forgotten }, status: { nodeInfo: { kubeletVersion: v1.33.0 } } }';
+    await lab.kubectl(`create -f - <<'END'\n${node}\nEND`);
+    await refused(lab, [`upgrade --to ${NEW} --yes`], { code: 'NODE_TOO_OLD' }).finally(() => lab.kubectl('delete node forgotten'));
+  });
+
   test('leaves a cluster whose status says so, and whose hosts are mended at the versions that they have', async () => {
     expect(await killedAt(lab, ['upgrade', '--to', NEW, '--yes'], whenDone('cp-1/kube-apiserver/serves'))).toBe('SIGKILL');
     const { stdout } = await lab.ok('status');
@@ -82,6 +103,14 @@ describe('an upgrade that was killed when the control plane had had its turn', (
     expect(await lab.on('w-1', 'systemctl is-active kube-proxy && readlink /opt/slipway/bin/kube-proxy')).toBe(
       `active\n../kube-proxy/${OLD}/kube-proxy`,
     );
+  });
+
+  test('goes on without a worker that is dead, and leaves pods where they are that have no other place', async () => {
+    await powerOff({ name: lab.name, host: 'w-1' });
+    await lab.kubectl('wait --for=condition=Ready=Unknown node/w-1 --timeout=120s');
+    await lab.ok('upgrade', '--to', NEW, '--yes', '--skip-unreachable').finally(() => powerOn({ name: lab.name, host: 'w-1' }));
+    await lab.kubectl('wait --for=condition=Ready node/w-1 --timeout=120s');
+    expect(await kubeletVersions(lab)).toBe(`v${NEW} v${OLD}`);
   });
 
   test('goes no further than the first node on which the new version does not start, and puts that one back', async () => {
@@ -94,13 +123,23 @@ describe('an upgrade that was killed when the control plane had had its turn', (
     expect(await lab.on('w-1', 'systemctl is-active kube-proxy')).toBe('active');
   });
 
-  test('goes on by the same command', async () => {
+  test('goes on by the same command, of one operator alone', async () => {
     await lab.on('w-1', `cp -a /opt/slipway/kubelet/${OLD} /opt/slipway/kubelet/1.30.0`);
-    await lab.ok('upgrade', '--to', NEW, '--yes');
+    const upgrade = ['upgrade', '--to', NEW, '--yes'];
+    let second: Finished | undefined;
+    const first = await watched(lab, upgrade, async (event, running) => {
+      if (second !== undefined || event.code !== 'step.started') return;
+      running.kill('SIGSTOP');
+      second = await lab.slipway(...upgrade).finally(() => running.kill('SIGCONT'));
+    });
+    expect([first, second]).toMatchObject([{ exitCode: 0 }, { exitCode: 6 }]);
     expect([await kubeletVersions(lab), await objects()]).toEqual([`v${NEW} v${NEW}`, before]);
     // What a way back needs stays, and nothing older.
     expect(await lab.on('w-1', 'ls /opt/slipway/kubelet')).toBe(`${OLD}\n${NEW}`);
   });
+
+  test('is not taken a minor down as if that were an upgrade', () =>
+    refused(lab, [`upgrade --to ${OLD} --yes`], { code: 'VERSION_OLDER' }));
 
   test('can be taken back to the version before, with everything that is in the cluster', async () => {
     expect((await lab.ok('upgrade', '--rollback', '--plan')).stdout).toContain('slipway upgrade --rollback');

@@ -27,6 +27,7 @@ describe('a cluster of the minor before', () => {
     await lab.ok('apply', '--yes');
     await lab.kubectl(`apply -f - <<'END'\n${WEB}\nEND`);
     await lab.kubectl('rollout status deployment web --timeout=120s');
+    await installClient(lab, 'w-1');
   });
   afterAll(() => lab.down());
 
@@ -62,7 +63,6 @@ describe('a cluster of the minor before', () => {
   }
 
   test('that was stopped between two versions takes a new host at the older one, keeps all at theirs, and goes back', async () => {
-    await installClient(lab, 'w-1');
     await withClients('half an upgrade, and back', async () => {
       expect(await killedAt(lab, ['upgrade', '--to', NEW, '--yes'], whenDone('cp-2/kube-apiserver/serves'))).toBe('SIGKILL');
       const meanwhile = await lab.slipway('apply', '--yes');

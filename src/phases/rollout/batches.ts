@@ -101,7 +101,7 @@ function controlPlanesServe(context: Context): StepId[] {
 }
 
 /** As the API sees it: a node that is not registered yet is nobody's loss. */
-const isAway = (context: Context, { name }: Host): boolean => (registeredNodes(context)?.get(name)?.ready ?? 'True') !== 'True';
+export const isAway = (context: Context, { name }: Host): boolean => (registeredNodes(context)?.get(name)?.ready ?? 'True') !== 'True';
 
 /** How many nodes may be away at once: of a percentage at least one. */
 export function batchSize({ hosts, rollout: { maxUnavailable } }: Cluster): number {

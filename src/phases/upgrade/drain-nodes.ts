@@ -9,7 +9,7 @@ import { CORDONED, registeredNodes } from '../../view/nodes.ts';
 import { runningOn } from '../../view/running.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
-import { beforeTurn } from '../rollout/batches.ts';
+import { beforeTurn, isAway } from '../rollout/batches.ts';
 import { drainScript } from '../steps/drain.ts';
 import { drainStep, readyStep, uncordonStep } from '../steps/step-ids.ts';
 
@@ -77,9 +77,11 @@ export const drainedNodes = (context: Context): Host[] =>
 const isDrained = (context: Context, host: Host): boolean => hasOthers(context, host) && changesMinor(context, host);
 
 /** Whether another node can have its pods; with nowhere to go, they go on running through it. */
-function hasOthers({ cluster: { hosts } }: Context, host: Host): boolean {
+function hasOthers(context: Context, host: Host): boolean {
   const takesPods = (node: Host): boolean => nodeTaints(node).every(({ effect }) => effect === 'PreferNoSchedule');
-  return hosts.some((other) => other !== host && isNode(other) && (takesPods(other) || !takesPods(host)));
+  return context.cluster.hosts.some(
+    (other) => other !== host && isNode(other) && !isAway(context, other) && (takesPods(other) || !takesPods(host)),
+  );
 }
 
 function changesMinor(context: Context, host: Host): boolean {
