@@ -26,6 +26,8 @@ export interface Cluster {
   rollout: {
     /** How many nodes may be away at once while what they run changes: a number, or a percentage such as `10%`. */
     maxUnavailable: number | string;
+    /** Until what was started has to serve: an API server may have long requests to end first, and a kubelet waits for it. */
+    timeoutSeconds: number;
   };
   /** Extra flags: components.NAME.args in the file. */
   components: Readonly<Record<string, { args: Readonly<Record<string, string>> }>>;

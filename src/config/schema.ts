@@ -313,9 +313,14 @@ const spec = z.strictObject({
         .describe(
           'How many nodes may be away at once while what runs on them changes, as a number or a percentage of all nodes (at least one). The first batch is a single node.',
         ),
+      timeoutSeconds: z
+        .int()
+        .min(30)
+        .default(180)
+        .describe('How long what was started on a host may take until it serves. A change that takes longer is put back.'),
     })
     .prefault({})
-    .describe('How changes reach nodes that serve.'),
+    .describe('How changes reach hosts that serve.'),
 });
 
 /** The cluster file, version 1: the one source of types, defaults, documentation and the JSON Schema. */

@@ -125,7 +125,7 @@ function onceReady({ cluster }: Context, host: Host, work: readonly Desired[]): 
       kind: 'wait',
       // The unit is active when the API server is ready: it has asked by itself (kube-apiserver.service.hbs).
       condition: 's=$(systemctl is-active kube-apiserver) || { echo "kube-apiserver is $s"; exit 1; }',
-      timeoutSeconds: 180,
+      timeoutSeconds: cluster.rollout.timeoutSeconds,
       units: ['etcd.service', 'kube-apiserver.service'],
       // Neither waits for anything else that may not be there yet: an API server waits 20 s for its etcd before it ends.
       restarts: 12,

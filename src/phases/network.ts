@@ -12,7 +12,7 @@ import { plannedHosts, type Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { observerOf } from './nodes.ts';
 import { rolledOut } from './rollout/index.ts';
-import { isLoaded, RESTARTS, running, TIMEOUT } from './rollout/turn.ts';
+import { isLoaded, RESTARTS, running } from './rollout/turn.ts';
 import { flannelStoreStep, unitStep } from './steps/step-ids.ts';
 
 export const network: Phase<Context> = {
@@ -28,7 +28,7 @@ export const network: Phase<Context> = {
     const first = steps.filter(isFirstStart);
     return [
       ...steps.filter((step) => !isFirstStart(step)),
-      ...added.map(kubeletIsUp),
+      ...added.map((host) => kubeletIsUp(context, host)),
       ...first.filter((step) => !startsFlanneld(step)),
       ...onceNodesGetSubnets(context, first.filter(startsFlanneld)),
     ];
@@ -40,11 +40,17 @@ const FLANNELD = 'flanneld.service';
 const CONTROLLER_MANAGER = 'kube-controller-manager.service';
 
 /** flanneld looks for its node when it starts, and then every three seconds; a kubelet that is up registers it at once. */
-const kubeletIsUp = (host: Host): Desired => ({
+const kubeletIsUp = (context: Context, host: Host): Desired => ({
   id: stepId(host.name, kubelet.name, 'up'),
   host: host.name,
   summary: 'wait until the kubelet is up',
-  action: { kind: 'wait', condition: running(KUBELET), timeoutSeconds: TIMEOUT, units: [KUBELET], restarts: RESTARTS },
+  action: {
+    kind: 'wait',
+    condition: running(KUBELET),
+    timeoutSeconds: context.cluster.rollout.timeoutSeconds,
+    units: [KUBELET],
+    restarts: RESTARTS,
+  },
   after: [unitStep(host, kubelet)],
   onlyIfAny: [unitStep(host, flanneld)],
 });
@@ -63,7 +69,7 @@ function onceNodesGetSubnets(context: Context, starts: readonly Desired[]): Desi
     action: {
       kind: 'wait',
       condition: KUBECTL + sh` wait node ${observer.name} ${'--for=jsonpath={.spec.podCIDR}'} --timeout=10s`,
-      timeoutSeconds: TIMEOUT,
+      timeoutSeconds: context.cluster.rollout.timeoutSeconds,
       units: [KUBELET, CONTROLLER_MANAGER],
       restarts: RESTARTS,
     },

@@ -10,8 +10,6 @@ import { neededForTurn, nodeGate } from './rollout/node-gate.ts';
 import { nodesFirst } from './rollout/turn.ts';
 import { readyStep, revivedStep, unitStep } from './steps/step-ids.ts';
 
-/** Seconds; a kubelet waits for its API server, flanneld for its node: the slowest host decides. */
-const TIMEOUT = 180;
 /** Of all units together; what waits for something else does so without ending, or ends every few seconds. */
 const RESTARTS = 100;
 
@@ -34,7 +32,7 @@ export const ready: Phase<Context> = {
           action: {
             kind: 'wait',
             condition: allActive(units),
-            timeoutSeconds: TIMEOUT,
+            timeoutSeconds: context.cluster.rollout.timeoutSeconds,
             units,
             restarts: RESTARTS,
           },

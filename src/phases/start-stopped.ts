@@ -6,7 +6,7 @@ import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { endedUnits } from './issue-certificates.ts';
 import { isRecordOf } from './steps/drift.ts';
 import { installOn } from './steps/install.ts';
-import { RESTARTS, running, TIMEOUT } from './rollout/turn.ts';
+import { RESTARTS, running } from './rollout/turn.ts';
 
 /** Other settings are a wish of the cluster file, and for apply; that something runs is none. */
 export const startStopped: Phase<Context> = {
@@ -37,7 +37,13 @@ export const startStopped: Phase<Context> = {
             id: stepId(host.name, component.name, 'runs-again'),
             host: host.name,
             summary: `wait until ${name} is up`,
-            action: { kind: 'wait', condition: running(name), timeoutSeconds: TIMEOUT, units: [name], restarts: RESTARTS },
+            action: {
+              kind: 'wait',
+              condition: running(name),
+              timeoutSeconds: context.cluster.rollout.timeoutSeconds,
+              units: [name],
+              restarts: RESTARTS,
+            },
             onlyIfAny: [again],
           },
         ];

@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { killedAt } from '../helpers/apply.ts';
@@ -12,6 +12,7 @@ beforeAll(async () => {
   lab = await testLab('bad-binaries', { hosts: 2 });
   file = join(lab.directory, 'cluster.yaml');
   await installAt(lab, OLD);
+  await appendFile(file, '  rollout: { timeoutSeconds: 60 }\n');
 });
 afterAll(() => lab.down());
 

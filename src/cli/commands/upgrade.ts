@@ -39,7 +39,7 @@ export const upgrade: Handler = async ({ options: given }, io) => {
   const to = told ?? (await proposed({ options, io }, back ? 'back' : 'next'));
   const text = setField(before, ['spec', 'kubernetes', 'version'], to);
   const { cluster, ...parsed } = parseCluster(text, options.file);
-  const loaded = { ...parsed, cluster: { ...cluster, rollout: rollout ?? cluster.rollout } };
+  const loaded = { ...parsed, cluster: { ...cluster, rollout: { ...cluster.rollout, ...rollout } } };
   const note = await lastUpgrade(io, cluster.name);
   return withSession('upgrade', { options, io, loaded }, async (session) => {
     if (given['plan'] === true) {
@@ -66,8 +66,8 @@ export const upgrade: Handler = async ({ options: given }, io) => {
 };
 
 /** For this run alone: the cluster file stays as it is. Throws OPTION_INVALID (usage). */
-function rolloutOption(nodes: string | undefined): Cluster['rollout'] | undefined {
-  if (nodes === undefined) return undefined;
+function rolloutOption(nodes: string | undefined): Partial<Cluster['rollout']> {
+  if (nodes === undefined) return {};
   if (percentage.safeParse(nodes).success) return { maxUnavailable: nodes };
   if (/^[1-9]\d*$/.test(nodes)) return { maxUnavailable: Number(nodes) };
   throw new SlipwayError(`--max-unavailable wants a number of nodes or a percentage, not ${nodes}`, {

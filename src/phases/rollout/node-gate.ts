@@ -11,7 +11,7 @@ import type { Context } from '../context/context.ts';
 import { artefactVersion } from '../deliver-artifacts.ts';
 import { untilDone } from '../steps/manifests.ts';
 import { hasTurn, nodeChange } from './batches.ts';
-import { RESTARTS, running, TIMEOUT } from './turn.ts';
+import { RESTARTS, running } from './turn.ts';
 
 /** A node asks the API with it how it is. Workers get it when they have their first turn. */
 const KUBECTL = 'kubectl';
@@ -45,7 +45,7 @@ export function nodeGate(context: Context, host: Host): Pick<Desired, 'summary' 
       kind: 'wait',
       before: `${ask}\n${NOTE}`,
       condition: [HTTP_GET, ...units.map(running), ...answers, ask, scriptOf('phases/node-as-before', { BEFORE })].join('\n'),
-      timeoutSeconds: TIMEOUT,
+      timeoutSeconds: context.cluster.rollout.timeoutSeconds,
       units,
       restarts: RESTARTS,
     },

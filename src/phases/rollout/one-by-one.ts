@@ -18,9 +18,10 @@ import { foreignUnits } from '../foreign/units.ts';
 import { installOn, stepsOf, type Installation, type UnitStep } from '../steps/install.ts';
 import { savedStep, servesStep, unitStep } from '../steps/step-ids.ts';
 import { afterNodes } from './batches.ts';
-import { isLoaded, RESTARTS, running, serves, TIMEOUT } from './turn.ts';
+import { isLoaded, RESTARTS, running, serves } from './turn.ts';
 
 const unitOf = ({ name }: Component): string => `${name}.service`;
+const carriesApi = (component: Component): boolean => component === etcd || component === kubeApiserver;
 
 /**
  * Gives what a cluster has several of, so that one may be away, its turn host by host: on a host one component after the other, and the next host only
@@ -50,7 +51,7 @@ export function oneByOne(context: Context): (installation: Installation) => Desi
     if (!intact.get(host)!) return mended(context, installation, turn);
     const change = `${host.name}/control-plane`;
     const taking = <D extends Desired>(step: D): D => ({ ...waiting(step, turn), lane: 'rollout', change });
-    const restart = taking({ ...start, effect });
+    const restart = taking(carriesApi(component) ? { ...start, effect } : start);
     const last: Desired = { ...gate(context, host, component), change };
     return [
       ...inputs.map(taking),
@@ -146,9 +147,9 @@ function gate(context: Context, host: Host, component: Component): Desired {
     summary: `wait until ${component.name} serves again`,
     action: {
       kind: 'wait',
-      ...(isControlPlane(host) && (component === etcd || component === kubeApiserver) ? { before: `${CLUSTER} >${KNOWN}` } : {}),
+      ...(isControlPlane(host) && carriesApi(component) ? { before: `${CLUSTER} >${KNOWN}` } : {}),
       condition: healthOf(context, host, component),
-      timeoutSeconds: TIMEOUT + noticeSeconds(context.cluster) + returnSeconds(context.cluster),
+      timeoutSeconds: context.cluster.rollout.timeoutSeconds + noticeSeconds(context.cluster) + returnSeconds(context.cluster),
       units: [unitOf(component)],
       restarts: RESTARTS,
     },

@@ -5,8 +5,6 @@ import { stateOf, type Context } from '../context/context.ts';
 import { endedUnits } from '../issue-certificates.ts';
 import type { Installation } from '../steps/install.ts';
 
-/** Seconds until what was restarted has to serve; an API server may have long requests to end first. */
-export const TIMEOUT = 180;
 /** What ends so often does not come up. */
 export const RESTARTS = 12;
 
