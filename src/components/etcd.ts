@@ -1,3 +1,4 @@
+import { sh, type Shell } from '../base/quote.ts';
 import type { Component } from './component.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
 import { oomScore } from './resources.ts';
@@ -191,3 +192,7 @@ export const SNAPSHOT_SCRIPT = {
     etcdctlOfCopy: etcdctlOfMember('https://127.0.0.1:"$s_client"'),
   },
 };
+
+/** Shell text that succeeds when a member's data are those of this version's minor, whether it runs or not: in its file a key stands right before its value. */
+export const hasDataOf = (version: string): Shell =>
+  sh`grep -qasF ${`clusterVersion${version.replace(/\d+$/, '0')}`} ${`${DATA}/member/snap/db`}`;

@@ -28,8 +28,8 @@ export interface BatchOptions {
   giversAuthority?: string | undefined;
 }
 
-/** How what a change had replaced is after its step failed: nothing had been restarted; it serves as before; it does not serve either. */
-export type PutBack = 'untouched' | 'serving' | 'broken';
+/** How what a change had replaced is after its step failed: nothing had been restarted; it serves as before; it does not serve either; it could not be put back. */
+export type PutBack = 'untouched' | 'serving' | 'broken' | 'irreversible';
 
 /** What a line of a batch's output says. */
 export type Report =
@@ -47,17 +47,18 @@ function keep({ action }: Step): string {
   return sh`printf '%s\n' ${action.name} ${action.clients ?? []} >>"$KEPT/units"\n`;
 }
 
-/** Looks whether what was put back serves: as the change's own gates do. */
-function again(change: readonly Step[]): string {
-  const gates = change.flatMap(({ action }) => (action.kind === 'wait' ? [`( ${shellFor(action, [])}\n)`] : []));
-  return `s_again() { ( set -e\n${gates.length === 0 ? ':' : gates.join('\n')}\n); }\n`;
-}
-
-/** What the gates compare with. What cannot be noted is no reason not to begin. */
-function before(change: readonly Step[]): string {
-  return change
-    .flatMap(({ action }) => (action.kind === 'wait' && action.before ? [`( ${action.before}\n) </dev/null >/dev/null 2>&1\n`] : []))
-    .join('');
+/** Opens a change: what change.sh wants to know of its gates, and what they compare with. What cannot be noted is no reason not to begin. */
+function opening(change: readonly Step[], index: number): string {
+  const gates = change.flatMap(({ action }) => (action.kind === 'wait' ? [action] : []));
+  const apart = (texts: readonly (Shell | undefined)[]): string[] => texts.flatMap((text) => (text === undefined ? [] : [`( ${text}\n)`]));
+  return [
+    '',
+    `s_again() { ${['true', ...apart(gates.map((gate) => shellFor(gate, [])))].join(' && ')}; }`,
+    `s_irreversible() { ${['false', ...apart(gates.map(({ irreversible }) => irreversible))].join(' || ')}; }`,
+    sh`s_open ${index} ${change[0]!.change!}`,
+    ...apart(gates.map(({ before }) => before)).map((noting) => `${noting} </dev/null >/dev/null 2>&1`),
+    '',
+  ].join('\n');
 }
 
 /** Steps of all lanes but delivery: run in order, stop at the first failure. */
@@ -70,7 +71,7 @@ export async function stepsBatch(steps: readonly Step[], options: BatchOptions):
     const { change } = step;
     if (change !== undefined && steps[index - 1]?.change !== change) {
       const all = steps.filter((each) => each.change === change);
-      text += `\n${again(all)}s_open ${index} ${sh`${change}`}\n${before(all)}`;
+      text += opening(all, index);
     }
     const shell = (change === undefined ? '' : keep(step)) + shellFor(step.action, bytes);
     text += `\ns_begin ${index} ${sh`${step.id}`}\n( set -e\n${shell}\n)${bytes.length === 0 ? ' </dev/null' : ''}\ns_end ${index} $? ${sh`${step.id} ${wantedDigest(step)}`}\n`;
@@ -125,7 +126,7 @@ export function deliveryBatch(
 /** Reads one line of a batch's output. */
 export function readReport(line: string, token: string): Report {
   const match = line.startsWith(`@${token} `)
-    ? /^@\S+ (started|done|failed|undone|untouched|serving|broken|stopped|displaced|wants) (\d+)$/.exec(line)
+    ? /^@\S+ (started|done|failed|undone|untouched|serving|broken|irreversible|stopped|displaced|wants) (\d+)$/.exec(line)
     : null;
   return match ? { kind: match[1] as 'started', index: Number(match[2]) } : { kind: 'output', text: line };
 }

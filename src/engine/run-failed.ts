@@ -69,6 +69,7 @@ const PUT_BACK = {
   untouched: 'what was written is taken back, and nothing was restarted',
   serving: 'what ran before was put back, and serves again',
   broken: 'what ran before was put back, and does not serve either',
+  irreversible: 'the new version stays, because the one before could not read its data',
 };
 
 function errorOf({ step, message: said, evidence, putBack, cause }: Failure, explain: Explain): SlipwayError {

@@ -113,6 +113,8 @@ export interface WaitAction {
   condition: Shell;
   /** In a change: shell text that is run before anything is replaced, to note below KEPT what the condition compares with. */
   before?: Shell;
+  /** In a change that has failed: shell text that succeeds when what ran before could not run any more. Nothing is put back then. */
+  irreversible?: Shell;
   timeoutSeconds: number;
   /** The units whose logs explain a failure: of those that are not active, or that the condition names. */
   units?: readonly string[];

@@ -122,6 +122,7 @@ const actions = {
       kind: z.literal('wait'),
       condition: z.string().describe('Shell text that succeeds when the condition holds.'),
       before: z.string().exactOptional().describe('Shell text that notes, before a change begins, what the condition compares with.'),
+      irreversible: z.string().exactOptional().describe('Shell text that succeeds when a change that has failed cannot be put back.'),
       timeoutSeconds: z.number().describe('How long it may take.'),
       units: z.array(z.string()).exactOptional().describe('Units whose logs explain a failure.'),
       restarts: z.number().exactOptional().describe('The wait fails early when these units were restarted more often than this meanwhile.'),

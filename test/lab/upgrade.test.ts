@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { keptImage } from '../../src/artifacts/catalogue.ts';
-import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
+import { componentVersions, keptImage } from '../../src/artifacts/catalogue.ts';
+import { hasDataOf, LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { killedAt, watched, whenDone } from '../helpers/apply.ts';
 import { EXITS, mend, spoil } from '../helpers/bad-binary.ts';
@@ -92,6 +92,16 @@ describe('an upgrade that was killed when the control plane had had its turn', (
     const node = '{ apiVersion: v1, kind: Node, metadata: { name: forgotten }, status: { nodeInfo: { kubeletVersion: v1.33.0 } } }';
     await lab.kubectl(`create -f - <<'END'\n${node}\nEND`);
     await refused(lab, [`upgrade --to ${NEW} --yes`], { code: 'NODE_TOO_OLD' }).finally(() => lab.kubectl('delete node forgotten'));
+  });
+
+  test('had put back an API server that did not start, and left etcd at the version that its data have', async () => {
+    expect(await killedAt(lab, ['upgrade', '--to', NEW, '--yes'], whenDone('cp-1/deliver-artifacts/kube-apiserver'))).toBe('SIGKILL');
+    const program = { host: 'cp-1', name: 'kube-apiserver', version: NEW };
+    await spoil(lab, program, EXITS);
+    const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes').finally(() => mend(lab, program));
+    expect([exitCode, stderr]).toEqual([1, expect.stringContaining('what ran before was put back, and serves again')]);
+    expect(await objects()).toBe(before);
+    await lab.on('cp-1', hasDataOf(componentVersions(NEW).etcd));
   });
 
   test('leaves a cluster whose status says so, and whose hosts are mended at the versions that they have', async () => {

@@ -1,9 +1,10 @@
+import semver from 'semver';
 import { quote, sh } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import type { Component } from '../../components/component.ts';
 import { API_ENDPOINT_UNIT, ENDPOINT_IDENTITY, returnSeconds } from '../../components/api-endpoint.ts';
-import { declarations } from '../../components/declare.ts';
-import { etcd, etcdctlOfMember, LOCAL_ETCDCTL } from '../../components/etcd.ts';
+import { declarations, versionsOn } from '../../components/declare.ts';
+import { etcd, etcdctlOfMember, hasDataOf, LOCAL_ETCDCTL } from '../../components/etcd.ts';
 import { serverComponents as components } from '../../components/index.ts';
 import { kubeApiserver } from '../../components/kube-apiserver.ts';
 import { node } from '../../components/node.ts';
@@ -13,6 +14,7 @@ import { reasonFor } from '../../engine/actions/index.ts';
 import { wantedDigest } from '../../engine/plan.ts';
 import { KEPT } from '../../engine/state.ts';
 import { stepId, waiting, type Desired } from '../../engine/step.ts';
+import { runningOn } from '../../view/running.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { foreignUnits } from '../foreign/units.ts';
 import { installOn, stepsOf, type Installation, type UnitStep } from '../steps/install.ts';
@@ -49,7 +51,7 @@ export function oneByOne(context: Context): (installation: Installation) => Desi
       ],
     };
     if (!intact.get(host)!) return mended(context, installation, turn);
-    const change = `${host.name}/control-plane`;
+    const change = `${host.name}/${convertsData(context, host, component) ? component.name : 'control-plane'}`;
     const taking = <D extends Desired>(step: D): D => ({ ...waiting(step, turn), lane: 'rollout', change });
     const restart = taking(carriesApi(component) ? { ...start, effect } : start);
     const last: Desired = { ...gate(context, host, component), change };
@@ -61,6 +63,17 @@ export function oneByOne(context: Context): (installation: Installation) => Desi
       last,
     ];
   };
+}
+
+/**
+ * Another minor of etcd converts the data as soon as the last member has it, and the one before does not start with them. So it is a change of its own, which
+ * stays when an API server is put back after it.
+ *
+ * @see https://etcd.io/docs/v3.6/upgrades/upgrade_3_6/
+ */
+function convertsData(context: Context, host: Host, component: Component): boolean {
+  const runs = runningOn(context, host.name).versions.etcd;
+  return component === etcd && runs !== undefined && semver.minor(runs) !== semver.minor(versionsOn(context, host).etcd);
 }
 
 /**
@@ -148,6 +161,7 @@ function gate(context: Context, host: Host, component: Component): Desired {
     action: {
       kind: 'wait',
       ...(isControlPlane(host) && carriesApi(component) ? { before: `${CLUSTER} >${KNOWN}` } : {}),
+      ...(convertsData(context, host, component) ? { irreversible: hasDataOf(versionsOn(context, host).etcd) } : {}),
       condition: healthOf(context, host, component),
       timeoutSeconds: context.cluster.rollout.timeoutSeconds + noticeSeconds(context.cluster) + returnSeconds(context.cluster),
       units: [unitOf(component)],

@@ -1,6 +1,6 @@
 # Behind steps.sh, for steps that replace what serves: what they replace is kept until the last of them is done, and put back when one fails.
 # A script that nobody listens to any more goes on, and so do the programs that it starts; what fails to tell of itself is put back like anything
-# else that fails. `s_again`, which looks whether what was put back serves, comes with each change.
+# else that fails. With each change come `s_again`, which looks whether what was put back serves, and `s_irreversible`, whether it is too late for that.
 #
 # KEPT is the directory for what is kept; RECORD is the list of what was done.
 
@@ -22,6 +22,7 @@ s_recall() {
   awk -v id="$2" '$2 == id { line = $0 } END { print (line == "" ? "0000000000000000 " id : line) }' "$RECORD" >>"$KEPT/record"
 }
 s_undo() {
+  if s_irreversible; then s_report irreversible "$1"; return; fi
   while IFS= read -r s_p; do
     if [ -e "$KEPT/files$s_p" ] || [ -L "$KEPT/files$s_p" ]; then
       # A disk that is full may be why it failed, and still takes another name for a file.

@@ -142,6 +142,19 @@ describe('a change', () => {
     expect(outcome.failures.map(({ putBack, evidence }) => [putBack, evidence])).toEqual([['broken', expect.stringContaining('never')]]);
   });
 
+  test('does not say that it serves again where only the last of its gates does', async () => {
+    const { failures } = await play([...change('bad', gate('false')), step('other', gate('true'))]);
+    expect(failures.map(({ putBack }) => putBack)).toEqual(['broken']);
+  });
+
+  test.each([
+    ['stays where what ran before could not run any more', 'true', 'irreversible', AFTER],
+    ['is put back until then', 'false', 'broken', BEFORE],
+  ])('%s', async (_, irreversible, putBack, left) => {
+    const { failures } = await play(change('good too', { ...gate('false'), irreversible }));
+    expect([failures[0]!.putBack, now()]).toEqual([putBack, left]);
+  });
+
   test('is judged by what its gate had noted before anything was replaced', async () => {
     const noted = `${KEPT}/noted`;
     const last: Action = { ...gate(`[ "$(cat ${noted})" = good ]`), before: `cat ${inEtc('settings')} >${noted}` };

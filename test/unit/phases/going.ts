@@ -38,7 +38,7 @@ export function going(from: string, to: string): Context {
 export function stoppedHalfway(from: string, to: string): Record<string, HostState> {
   const context = going(from, to);
   const { steps } = makePlan(upgrade, context, context.states);
-  const done = steps.filter(({ lane, change }) => lane === 'delivery' || change === 'cp-1/control-plane');
+  const done = steps.filter(({ lane, change }) => lane === 'delivery' || change === 'cp-1/etcd' || change === 'cp-1/control-plane');
   const states = statesAfter(done, context.states);
   const { probes, ...rest } = states['cp-1']!;
   const running = probes[RUNNING_PROBE.name]!.replace(`kube-apiserver ${from}`, `kube-apiserver ${to}`).replace(

@@ -58,6 +58,11 @@ describe('an upgrade', () => {
     expect(chain.filter((id, i) => i > 0 && !isBehind(steps, id, chain[i - 1]!))).toEqual([]);
   });
 
+  test('to another minor of etcd has ended that change before anything of the API server is replaced', () => {
+    const changes = stepsOf(going('1.36.3', '1.37.2')).flatMap(({ change }) => change ?? []);
+    expect(changes.filter((change, i) => change !== changes[i - 1]).slice(0, 2)).toEqual(['cp-1/etcd', 'cp-1/control-plane']);
+  });
+
   test('of a patch leaves the pods where they are', () => {
     const patch = stepsOf(going('1.36.1', '1.36.3'));
     expect(patch.map(({ id }) => id)).toContain('w-1/kubelet/unit');
