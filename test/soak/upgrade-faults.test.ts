@@ -17,7 +17,7 @@ const MOMENTS = [
 
 /** Puts what an upgrade writes to on a file system that can be filled. */
 const SMALL_DISK = `mkdir /disk && mount -t tmpfs -o size=20G,mode=0755 tmpfs /disk &&
-for d in /opt /var/lib/slipway /etc/systemd/system; do cp -a --parents $d /disk && mount --bind /disk$d $d || exit; done`;
+for d in /opt /var/lib/slipway /etc/systemd/system; do mkdir -p /disk$d && cp -aT $d /disk$d && mount --bind /disk$d $d || exit; done`;
 
 interface Fault {
   name: string;
@@ -61,19 +61,25 @@ afterEach(() => lab.down());
 test.each(faults)('an upgrade comes to its end by the same command where $name at each kind of step', async (fault) => {
   const upgrade = ['upgrade', '--to', NEW, '--yes'];
   await fault.prepare?.();
-  for (const moment of MOMENTS) {
-    const host = moment.split('/')[0]!;
-    let struck = false;
-    const { stderr } = await watched(lab, upgrade, async (event, running) => {
-      if (struck || event.code !== 'step.started' || !event.step.id.startsWith(moment)) return;
-      struck = true;
-      await fault.strike(host, running);
+  const moments = [...MOMENTS];
+  let ended = 0;
+  while (moments.length > 0) {
+    let struck: string | undefined;
+    const { exitCode, stderr } = await watched(lab, upgrade, async (event, running) => {
+      if (event.code !== 'step.started' || moments.length === 0 || !event.step.id.startsWith(moments[0]!)) return;
+      // What writes little may get past a full disk.
+      if (struck !== undefined) await fault.heal?.(struck);
+      moments.shift();
+      struck = event.step.host;
+      await fault.strike(struck, running);
     });
-    if (!struck || stderr.includes('[BUG]')) throw new Error(`the run that was to be struck at ${moment} said:\n${stderr}`);
-    await fault.heal?.(host);
+    if (struck === undefined || stderr.includes('[BUG]')) throw new Error(`with ${moments.length} moments left, a run said:\n${stderr}`);
+    if (exitCode !== 0) ended++;
+    await fault.heal?.(struck);
     // A turn that was under way comes to its end without us.
     await lab.everywhere('[ ! -e /run/slipway/steps ] || flock -w 400 /run/slipway/steps true');
   }
+  expect(ended).toBeGreaterThanOrEqual(MOMENTS.length / 2);
   await lab.ok(...upgrade);
   await lab.ok('verify');
   expect(await kubeletVersions(lab)).toBe(`v${NEW} v${NEW}`);
