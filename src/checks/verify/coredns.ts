@@ -1,22 +1,30 @@
 import * as z from 'zod';
 import { isControlPlane, KUBECTL } from '../../components/topology.ts';
 import { readAnswer } from '../../view/answer.ts';
+import { registeredNodes } from '../../view/nodes.ts';
 import { asked } from './health.ts';
-import { CONTAINER_STATE, failing, notTried, verdict, warning, type VerifyCheck } from './verify.ts';
+import { CONTAINER_STATE, failing, notTried, verdict, warning, type VerifyCheck, type VerifyContext } from './verify.ts';
 
 const deploymentSchema = z.object({
   spec: z.object({ replicas: z.number().optional() }),
   status: z.object({ availableReplicas: z.number().optional() }),
 });
 
+/** What is waited for. The condition Available allows for one pod that is missing, which of one is all. */
+const ALL_PODS = 'rollout status';
+const ANY_POD = "wait '--for=jsonpath={.status.availableReplicas}'";
+
+/** A pod on a node that is dead is replaced after five minutes, and nobody waits that long. */
+const lacksNodes = (context: VerifyContext): boolean =>
+  context.leftOut.some((name) => registeredNodes(context)?.get(name)?.ready === 'Unknown');
+
 export const coredns: VerifyCheck = {
   id: 'coredns',
   title: 'CoreDNS is available',
   applies: ({ cluster }) => cluster.addons.coredns !== false,
-  // The condition Available allows for one pod that is missing, which of one is all.
-  probe: (host, { patience }) =>
+  probe: (host, context) =>
     isControlPlane(host)
-      ? `timeout ${patience + 2} ${KUBECTL} -n kube-system rollout status deployment/coredns --timeout=${patience}s >/dev/null 2>&1
+      ? `timeout ${context.patience + 2} ${KUBECTL} -n kube-system ${lacksNodes(context) ? ANY_POD : ALL_PODS} deployment/coredns --timeout=${context.patience}s >/dev/null 2>&1
 ${KUBECTL} get --raw /apis/apps/v1/namespaces/kube-system/deployments/coredns --request-timeout=10s
 echo; echo '@pods'
 ${KUBECTL} -n kube-system get pods -l k8s-app=kube-dns --request-timeout=10s -o go-template='{{range .items}}{{.metadata.name}} on {{with .spec.nodeName}}{{.}}{{else}}no node{{end}}: {{.status.phase}}{{range .status.conditions}}{{if and (eq .type "PodScheduled") (eq .status "False")}} {{.message}}{{end}}{{end}}{{range .status.containerStatuses}}{{if not .ready}} not ready{{end}}${CONTAINER_STATE}{{end}}{{"\\n"}}{{end}}'`
