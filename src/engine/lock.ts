@@ -2,7 +2,7 @@ import { SlipwayError } from '../base/errors.ts';
 import type { Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import type { Runner, Session } from '../remote/runner.ts';
-import { RUN, VAR } from './state.ts';
+import { RUN, VAR, type HostState } from './state.ts';
 
 /** Seconds without a heartbeat after which a host gives its lock up. */
 const GIVE_UP = 60;
@@ -33,6 +33,29 @@ export interface HostLock {
 /** Shell text that prints the stamp which `takeLock` compares. */
 export const stampScript = `cat ${VAR}/journal.ndjson 2>/dev/null | cksum`;
 
+/** Prints who holds the lock, unless he is probably gone. */
+export const HOLDER_PROBE = {
+  name: 'holder',
+  script: `[ -e ${RUN}/holder ] && [ $(($(date +%s) - $(stat -c %Y ${RUN}/beat))) -lt ${SILENT} ] && cat ${RUN}/holder`,
+};
+
+/** LOCKED for the first of these hosts on which a run was at work when it was read; undefined: there is none. */
+export function lockedAmong(states: Readonly<Record<string, HostState>>): SlipwayError | undefined {
+  for (const [host, { probes }] of Object.entries(states)) {
+    const holder = probes[HOLDER_PROBE.name]?.split('\n')[0];
+    if (holder) return locked(host, holder);
+  }
+  return undefined;
+}
+
+const locked = (host: string, holder: string): SlipwayError =>
+  new SlipwayError(`somebody else is at work on ${host}: ${holder}`, {
+    code: 'LOCKED',
+    category: 'locked',
+    where: { host },
+    hint: 'wait until that run has finished; a run whose program is gone gives its lock up after a minute',
+  });
+
 /**
  * Takes the host's lock and keeps it until `release`, until this program ends, or until 60 s after its last heartbeat. A holder that has missed
  * a heartbeat is waited for: most likely it is our own run of a moment ago, whose connection broke without the host's knowing.
@@ -47,14 +70,7 @@ export async function takeLock(runner: Runner, info: LockInfo): Promise<HostLock
     session.done.then((result) => resolve(`ended ${result.code} ${result.stderr}`), reject);
   });
   const held = session!;
-  if (answer.startsWith('held ')) {
-    throw new SlipwayError(`somebody else is at work on ${runner.host}: ${answer.slice(5)}`, {
-      code: 'LOCKED',
-      category: 'locked',
-      where: { host: runner.host },
-      hint: 'wait until that run has finished; a run whose program is gone gives its lock up after a minute',
-    });
-  }
+  if (answer.startsWith('held ')) throw locked(runner.host, answer.slice(5));
   if (!answer.startsWith('locked ')) {
     throw new SlipwayError(`the lock on ${runner.host} could not be taken: ${answer.replace(/^\w+ /, '').trim()}`, {
       code: 'LOCK_FAILED',

@@ -1,9 +1,9 @@
-import { gatherErrors, SlipwayError } from '../base/errors.ts';
+import { gatherErrors, isSlipwayError, SlipwayError } from '../base/errors.ts';
 import type { Runner } from '../remote/runner.ts';
 import type { Emit } from './events.ts';
 import { execute, type Outcome } from './execute.ts';
 import { runFailed, type Explain } from './run-failed.ts';
-import { takeLock, type HostLock, type LockInfo } from './lock.ts';
+import { lockedAmong, takeLock, type HostLock, type LockInfo } from './lock.ts';
 import type { LocalHandler, Materials } from './materials.ts';
 import { hostsOf, makePlan, type Plan } from './plan.ts';
 import type { Playbook } from './phase.ts';
@@ -41,7 +41,7 @@ export type Finish = { kind: 'unchanged' } | { kind: 'declined'; plan: Plan } | 
 /** gather, check, plan, confirm, lock and re-check, run, verify: in that order, for every verb. */
 export async function runPipeline<C, By>(pipeline: Pipeline<C, By>): Promise<Finish> {
   const { emit } = pipeline;
-  let { gathered, plan } = await preparePlan(pipeline);
+  let { gathered, plan } = await firstPlan(pipeline);
   pipeline.accept?.(plan);
   if (plan.steps.length === 0) return ended(pipeline, gathered, { kind: 'unchanged' });
   if (!(await pipeline.confirm(plan, gathered))) return { kind: 'declined', plan };
@@ -92,6 +92,17 @@ export async function runPipeline<C, By>(pipeline: Pipeline<C, By>): Promise<Fin
     });
   }
   return ended(pipeline, gathered, { kind: 'changed', plan, outcome });
+}
+
+/** Hosts that another run is changing look broken: what is refused then is refused for that run. */
+async function firstPlan<C, By>(pipeline: Pipeline<C, By>): Promise<{ gathered: Gathered<C>; plan: Plan }> {
+  let gathered: Gathered<C> | undefined;
+  try {
+    return await preparePlan({ ...pipeline, gather: async () => (gathered = await pipeline.gather()) });
+  } catch (error) {
+    if (gathered === undefined || !isSlipwayError(error) || error.category !== 'refused') throw error;
+    throw lockedAmong(gathered.states) ?? error;
+  }
 }
 
 /** The part that changes nothing; `slipway plan` is only this. */

@@ -11,7 +11,7 @@ import { sysctls } from '../../components/node.ts';
 import { apiServiceAddress, BIN, controlPlanes, isServer } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import type { Emit } from '../../engine/events.ts';
-import { stampScript } from '../../engine/lock.ts';
+import { HOLDER_PROBE, stampScript } from '../../engine/lock.ts';
 import type { Gathered } from '../../engine/pipeline.ts';
 import { inspectScript, parseState, VAR, type HostState, type InspectRequest } from '../../engine/state.ts';
 import type { Facts } from '../../facts/facts.ts';
@@ -318,7 +318,16 @@ const inspectRequest: InspectRequest = {
     .filter((path) => path.endsWith('.service'))
     .map((path) => basename(path)),
   sysctls: Object.keys(sysctls),
-  probes: scriptsOf(ENDPOINT_PROBE, OURS_PROBE, RUNNING_PROBE, UPGRADES_PROBE, IDENTITY_PROBE, BACKUP_PROBE, CERTIFICATES_PROBE),
+  probes: scriptsOf(
+    HOLDER_PROBE,
+    ENDPOINT_PROBE,
+    OURS_PROBE,
+    RUNNING_PROBE,
+    UPGRADES_PROBE,
+    IDENTITY_PROBE,
+    BACKUP_PROBE,
+    CERTIFICATES_PROBE,
+  ),
   questions: scriptsOf(IMAGES_PROBE, OBJECTS_PROBE, NODES_PROBE, MEMBERS_PROBE, FLANNEL_STORE_PROBE),
 };
 

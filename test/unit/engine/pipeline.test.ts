@@ -3,8 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SlipwayError } from '../../../src/base/errors.ts';
+import { HOLDER_PROBE, takeLock } from '../../../src/engine/lock.ts';
 import { runPipeline, type Pipeline } from '../../../src/engine/pipeline.ts';
 import type { Plan } from '../../../src/engine/plan.ts';
+import { emptyState } from '../../../src/engine/state.ts';
 import type { Desired } from '../../../src/engine/step.ts';
 import { shellHost, type ShellHost } from '../../helpers/shell-host.ts';
 import { desiredOf } from '../../helpers/spelt.ts';
@@ -84,6 +86,21 @@ test('gathers, checks, asks, runs and verifies, in that order, and gives the loc
 test('an empty plan asks nobody, and looks', async () => {
   expect(await runPipeline(pipeline([[]]))).toEqual({ kind: 'unchanged' });
   expect(called).toEqual(['gather', 'check', 'verify unchanged']);
+});
+
+test('what is refused while another run is at work on a host is refused for that run', async () => {
+  const refused = new SlipwayError('a member is away', { code: 'UPGRADE_MEMBERS', category: 'refused' });
+  const { playbook, lock } = pipeline([]);
+  const refusing = pipeline([], {
+    playbook: { ...playbook, checks: [() => Promise.reject(refused)] },
+    gather: async () => {
+      const { stdout } = await hosts['a']!.run(HOLDER_PROBE.script);
+      return { context: [], states: { a: { ...emptyState, probes: { [HOLDER_PROBE.name]: stdout } } }, stamps: {} };
+    },
+  });
+  const other = await takeLock(hosts['a']!, { ...lock, operator: 'you@there' });
+  await expect(runPipeline(refusing).finally(() => other.release())).rejects.toThrow('somebody else is at work on a: you@there');
+  await expect(runPipeline(refusing)).rejects.toBe(refused);
 });
 
 describe('a plan that is not the one that was agreed to', () => {
