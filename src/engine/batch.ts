@@ -44,7 +44,7 @@ const prelude = ({ run, token }: BatchOptions, waitFor: boolean): Shell =>
 function keep({ action }: Step): string {
   if (action.kind === 'file' || action.kind === 'link') return sh`s_keep ${action.path}\n`;
   if (action.kind !== 'unit') return '';
-  return sh`printf '%s\n' ${action.name} ${action.clients ?? []} >>"$KEPT/units"\n`;
+  return sh`s_list units ${action.name} ${action.clients ?? []}\n`;
 }
 
 /** Opens a change: what change.sh wants to know of its gates, and what they compare with. What cannot be noted is no reason not to begin. */

@@ -8,13 +8,14 @@ import { wantedDigest } from '../engine/plan.ts';
 import type { Desired, StepId } from '../engine/step.ts';
 import { appliedObjects } from '../view/objects.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
+import { serves } from './rollout/turn.ts';
 import { dropUnreadable } from './foreign/objects.ts';
 import { installOn, stepsOf } from './steps/install.ts';
 import { certificateState, referenceState } from './issue-certificates.ts';
 import { applyManifest, manifestDigest, objectsIn, previewManifest, removeService } from './steps/manifests.ts';
 import { observerOf } from './nodes.ts';
 import { changedBy, editsOf, editText } from './steps/ownership.ts';
-import { addonStep, apiStep, identityStep, revivedStep, unitStep } from './steps/step-ids.ts';
+import { addonStep, apiStep, identityStep, revivedStep, servesStep, unitStep } from './steps/step-ids.ts';
 
 export const addons: Phase<Context> = {
   id: 'addons',
@@ -116,7 +117,10 @@ function withdrawals(context: Context): Desired[] {
   });
 }
 
-function onceReady({ cluster }: Context, host: Host, work: readonly Desired[]): Desired {
+function onceReady(context: Context, host: Host, work: readonly Desired[]): Desired {
+  const { cluster } = context;
+  // One that fails in its turn is told of once, by its gate.
+  const gate = serves(context, host, 'kube-apiserver.service') ? [servesStep(host, kubeApiserver)] : [];
   return {
     id: apiStep(host),
     host: host.name,
@@ -132,7 +136,7 @@ function onceReady({ cluster }: Context, host: Host, work: readonly Desired[]): 
     },
     lane: 'api',
     needs: [unitStep(host, kubeApiserver)],
-    after: [revivedStep(host, 'servers')],
+    after: [revivedStep(host, 'servers'), ...gate],
     onlyIfAny: [
       ...work.filter((step) => step.lane === 'api').map(({ id }) => id),
       ...controlPlanes(cluster).flatMap((each) => [unitStep(each, kubeApiserver), revivedStep(each, 'servers')]),

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { componentVersions, keptImage } from '../../src/artifacts/catalogue.ts';
 import { hasDataOf, LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
-import { killedAt, watched, whenDone } from '../helpers/apply.ts';
+import { errorsIn, killedAt, watched, whenDone } from '../helpers/apply.ts';
 import { EXITS, mend, spoil } from '../helpers/bad-binary.ts';
 import { testLab, type Finished, type TestLab } from '../helpers/lab.ts';
 import { refused } from '../helpers/refused.ts';
@@ -99,7 +99,7 @@ describe('an upgrade that was killed when the control plane had had its turn', (
     const program = { host: 'cp-1', name: 'kube-apiserver', version: NEW };
     await spoil(lab, program, EXITS);
     const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes').finally(() => mend(lab, program));
-    expect([exitCode, stderr]).toEqual([1, expect.stringContaining('what ran before was put back, and serves again')]);
+    expect([exitCode, ...errorsIn(stderr)]).toEqual([1, expect.stringContaining('what ran before was put back, and serves again')]);
     expect(await objects()).toBe(before);
     await lab.on('cp-1', hasDataOf(componentVersions(NEW).etcd));
   });

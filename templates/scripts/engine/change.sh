@@ -13,9 +13,11 @@ s_open() {
   : >>"$RECORD"
 }
 s_close() { s_change=; rm -rf "$KEPT"; }
+# By tee, which names a full disk: the shell calls it an I/O error.
+s_list() { s_to=$1; shift; printf '%s\n' "$@" | tee -a "$KEPT/$s_to" >/dev/null; }
 s_keep() {
   case $(stat -c %F "$1" 2>/dev/null) in '' | directory) ;; *) mkdir -p "$KEPT/files${1%/*}"; cp -a "$1" "$KEPT/files$1" ;; esac
-  printf '%s\n' "$1" >>"$KEPT/paths"
+  s_list paths "$1"
 }
 s_recall() {
   echo "$1" >>"$KEPT/done"
