@@ -6,12 +6,12 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build, installDependencies, installPackages, requireNode, root, step, useGoModules } from './setup.mjs';
-import { labSuitesFor } from './suites.mjs';
+import { labSuitesFor, lanes } from './suites.mjs';
 import { countsOf, failuresOf, onHosts, readArguments, suitesOf, table, verdict } from './totals.mjs';
 
 const { levels, changed, jestArguments } = readArguments(process.argv.slice(2));
 
-// Hosts share the machine's cores, so their tests take turns. What a failed test has left running must not keep the run from its end.
+// The suites of a lane take turns. What a failed test has left running must not keep the run from its end.
 const takingTurns = ['--runInBand', '--forceExit', '--testTimeout'];
 /** Milliseconds for one test: an install on a slow machine takes minutes, and one that hangs must leave time for the others. */
 const [patient, endless] = [10 * 60_000, 60 * 60_000].map(String);
@@ -26,23 +26,16 @@ const paces = {
 const modestly = ['nice', '-n', '19'];
 /** With nothing but the time that even modest ones leave: chrt(1). */
 const idly = ['chrt', '--idle', '0'];
-/** Hosts are groups of their own, against which only the niceness of a whole session counts (sched(7), autogroup). */
-const withLeftovers = ['setsid', '--wait', 'sh', '-c', 'echo 19 >/proc/self/autogroup; exec nice -n 19 "$@"', 'sh'];
 
 const counts = [];
 const suites = [];
 const failures = [];
-const over = new AbortController();
 try {
   await setUp();
-  // Integration tests mostly wait: unit tests, and what hosts are to have, take the time that they leave.
+  // Integration tests mostly wait: the others take the time that they leave.
   const [here, there] = [levels.filter((level) => !onHosts.includes(level)), levels.filter((level) => onHosts.includes(level))];
-  const ready = there.length === 0 ? undefined : prepareHosts();
-  counts.push(...(await Promise.all(here.map((level) => runLevel(level, concerned(level))))));
-  await ready;
-  // The last suites would build what they need themselves. A part of the tests may not need it.
-  if (levels.includes('lab') && changed === undefined && jestArguments.length === 0) buildAside();
-  for (const level of there) counts.push(await runLevel(level, concerned(level)));
+  const ended = await Promise.allSettled([...here.map((level) => runLevel(level)), runOnHosts(there)]);
+  for (const { status, reason } of ended) if (status === 'rejected') throw reason;
 } catch (error) {
   console.error(`Set-up failed: ${error.message}`);
   for (let cause = error.cause; cause !== undefined; cause = cause.cause) console.error(`  because: ${cause.message}`);
@@ -50,8 +43,7 @@ try {
   if (error.hint) console.error(error.hint);
   counts.push({ passed: 0, failed: 1, skipped: 0 });
 }
-over.abort();
-if (suites.length > 0) console.log(table(suites));
+if (suites.length > 0) console.log(`${table(suites)}\nThe run took ${(performance.now() / 60_000).toFixed(1)} minutes.`);
 for (const failure of failures) console.log(failure);
 const { line, exitCode } = verdict(counts);
 process.exitCode = exitCode;
@@ -65,29 +57,20 @@ async function setUp() {
   await build();
 }
 
-/** Rejects when it fails, but not before somebody waits for it. */
-function prepareHosts() {
-  const ready = step('what hosts are to have', () => node([join(root, 'test/hosts.mjs')], { way: idly, stdout: 'inherit' })).then(
-    (exitCode) => {
-      if (exitCode !== 0) throw new Error('what hosts are to have could not be made: see above');
-    },
-  );
-  ready.catch(() => {});
-  return ready;
+async function runOnHosts(wanted) {
+  if (wanted.length === 0) return;
+  const exitCode = await step('what hosts are to have', () => node([join(root, 'test/hosts.mjs')], { way: idly, stdout: 'inherit' }));
+  if (exitCode !== 0) throw new Error('what hosts are to have could not be made: see above');
+  for (const level of wanted) await Promise.all(level === 'lab' ? lanes.map((_, i) => runLevel(level, i + 1)) : [runLevel(level)]);
 }
 
-/** Builds what late suites need with what the hosts leave of the processors. Whoever needs it before waits, or builds what is missing. */
-function buildAside() {
-  node([join(root, 'test/hosts.mjs'), 'later'], { way: withLeftovers, signal: over.signal }).catch(() => {});
-}
-
-/** Runs Node.js. Returns its exit code; undefined: it was ended, with all it has started, by the signal or because the run's time is up. */
-async function node(words, { way = [], stdout = 'ignore', env = {}, signal } = {}) {
+/** Runs Node.js. Returns its exit code; undefined: it was ended, with all it has started, because the run's time is up. */
+async function node(words, { way = [], stdout = 'ignore', env = {} } = {}) {
   const { $ } = await import('zx');
   const limit = Number(process.env.SLIPWAY_TEST_MINUTES ?? 0) * 60_000;
   // Milliseconds; even a run that is late says so by one that was ended.
   const timeout = limit === 0 ? undefined : Math.max(1, limit - performance.now());
-  const run = $({ cwd: root, env: { ...process.env, ...env }, stdio: ['inherit', stdout, 'inherit'], nothrow: true, timeout, signal });
+  const run = $({ cwd: root, env: { ...process.env, ...env }, stdio: ['inherit', stdout, 'inherit'], nothrow: true, timeout });
   const { exitCode } = await run`${way} ${process.execPath} ${words}`;
   return exitCode ?? undefined;
 }
@@ -105,7 +88,8 @@ function concerned(level) {
   return suites.length === 0 ? ['--testPathPatterns', '^$'] : suites.map((name) => join(root, `test/${level}/${name}.test.ts`));
 }
 
-async function runLevel(level, only) {
+/** `lane`: counted from 1; undefined: the level has none. */
+async function runLevel(level, lane) {
   const directory = mkdtempSync(join(tmpdir(), 'slipway-test-'));
   const file = join(directory, 'report.json');
   const made = join(directory, 'made');
@@ -121,13 +105,14 @@ async function runLevel(level, only) {
     '--passWithNoTests',
     ...sequencer,
     ...pace,
-    ...only,
+    ...(lane === undefined ? [] : [`--shard=${lane}/${lanes.length}`]),
+    ...concerned(level),
     ...jestArguments,
   ];
   const flags = ['--experimental-vm-modules', '--disable-warning=ExperimentalWarning'];
   try {
     const jest = join(root, 'node_modules/jest/bin/jest.js');
-    const exitCode = await step(`${level} tests`, () =>
+    const exitCode = await step(`${level} tests${lane === undefined ? '' : `, lane ${lane}`}`, () =>
       node([...flags, jest, ...options], { way: level === 'unit' ? modestly : [], env: { SLIPWAY_TEST_MADE: made } }),
     );
     if (exitCode === undefined)
@@ -135,7 +120,7 @@ async function runLevel(level, only) {
     const report = readReport(file);
     suites.push(...suitesOf(report, readFileSync(made, 'utf8')).map((suite) => ({ level, ...suite })));
     failures.push(...failuresOf(report));
-    return countsOf(report, exitCode);
+    counts.push(countsOf(report, exitCode));
   } finally {
     rmSync(directory, { recursive: true });
   }

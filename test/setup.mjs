@@ -28,10 +28,10 @@ const packages = {
     'perl',
     'python3',
   ],
-  lab: ['mmdebstrap', 'systemd-container', 'debian-archive-keyring', 'e2fsprogs'],
+  lab: ['mmdebstrap', 'systemd-container', 'debian-archive-keyring', 'e2fsprogs', 'qemu-system-x86'],
 };
 packages.lab.push(...packages.integration);
-packages.soak = [...packages.lab, 'qemu-system-x86', 'chromium'];
+packages.soak = [...packages.lab, 'chromium'];
 packages.bench = [...packages.lab, 'acct'];
 
 /** Says what is being done, and afterwards how long it took. */
@@ -150,15 +150,9 @@ export async function fetchBinaries({ optional = false, before = false } = {}) {
   const wanted = artefactsFor({ kubernetesVersion, arch }).filter(({ name }) => optional || name !== 'image-metrics-server');
   await step(`binaries of Kubernetes ${kubernetesVersion} (${how})`, () =>
     store.resolve(wanted, {
-      onProgress({ artefact, state, seconds, detail }) {
-        if (state === 'working' && detail === undefined) return;
-        const what = {
-          waiting: 'waits for another process',
-          started: 'started',
-          working: detail,
-          finished: `done in ${Math.round(seconds)} s`,
-        }[state];
-        console.log(`   ${artefact.name} ${artefact.version}: ${what}`);
+      onProgress({ artefact, state, seconds }) {
+        const what = { waiting: 'waits for another process', started: 'started', finished: `done in ${Math.round(seconds)} s` }[state];
+        if (what !== undefined) console.log(`   ${artefact.name} ${artefact.version}: ${what}`);
       },
     }),
   );

@@ -12,8 +12,11 @@ import { codeOf, sha256OfFile, syncDirectory, syncFile, unlessMissing, writeFile
 import { bytesOf, bytesOfFile, tar, type Bytes } from './tar.ts';
 import type { Archive, LockedArtefact } from './types.ts';
 
-/** Measured on the binaries of Kubernetes 1.36.3: from here on, twice the time buys one percent. Decoding takes 8 MB. */
-const ZSTD_LEVEL = 9;
+/**
+ * Most archives are made for one run, which waits for them. Measured on the binaries of Kubernetes 1.37.2: level 9 takes six times as long for a tenth fewer
+ * bytes, which pays on links below 10 Mbit/s; without any, SSH spends more on the bytes than unpacking does.
+ */
+const ZSTD_LEVEL = 3;
 const GZIP_LEVEL = 6;
 
 /** The archive as made earlier, when it is there and whole. */

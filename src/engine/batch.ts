@@ -1,10 +1,10 @@
-import { createReadStream } from 'node:fs';
 import { PassThrough, Readable } from 'node:stream';
 import { bug } from '../base/errors.ts';
 import { sh, type Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { INCOMING, receive, type Delivery } from './actions/artefact.ts';
 import { functionsFor, shellFor } from './actions/index.ts';
+import { piecesOf } from './archives.ts';
 import { wantedDigest } from './plan.ts';
 import { obtaining } from './relay.ts';
 import { KEPT, OPT, RECORD, RUN, VAR } from './state.ts';
@@ -115,12 +115,12 @@ export function deliveryBatch(
   async function* archives(): AsyncGenerator<Buffer> {
     let sent = 0;
     for (const { path } of deliveries)
-      for await (const chunk of createReadStream(path, { highWaterMark: 1 << 20 }) as AsyncIterable<Buffer>) {
+      for await (const chunk of piecesOf(path)) {
         yield chunk;
         options.onSent((sent += chunk.length));
       }
   }
-  return { script: text, stdin: Readable.from(archives(), { objectMode: false, highWaterMark: 4 << 20 }) };
+  return { script: text, stdin: Readable.from(archives()) };
 }
 
 /** Reads one line of a batch's output. */

@@ -1,10 +1,10 @@
-import { createReadStream } from 'node:fs';
 import type { PassThrough, Writable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import type { Runner, Session } from '../remote/runner.ts';
 import type { Delivery } from './actions/artefact.ts';
+import { piecesOf } from './archives.ts';
 import { OPT } from './state.ts';
 
 /** How a host gives others what it was sent. */
@@ -210,7 +210,7 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
       if (sent.has(`${host} ${sha256}`)) return void stdin.end();
       sent.add(`${host} ${sha256}`);
       stdin.write('here\n');
-      for await (const chunk of createReadStream(path, { highWaterMark: 1 << 20 }) as AsyncIterable<Buffer>) {
+      for await (const chunk of piecesOf(path)) {
         if (stdin.destroyed) return;
         if (!stdin.write(chunk)) await drained(stdin);
         count(chunk.length);

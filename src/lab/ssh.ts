@@ -21,6 +21,8 @@ export function sshArguments(lab: LabRecord, host: LabHostRecord, user: string):
     GlobalKnownHostsFile: '/dev/null',
     StrictHostKeyChecking: 'yes',
     ConnectTimeout: '20',
+    // The default resists quantum computers, and takes ten times the processor.
+    KexAlgorithms: 'curve25519-sha256',
     LogLevel: 'ERROR',
   };
   return ['-F', '/dev/null', ...Object.entries(options).flatMap(([name, value]) => ['-o', `${name}=${value}`]), `${user}@${host.address}`];

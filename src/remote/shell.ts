@@ -153,7 +153,8 @@ export function remoteShell(channel: Channel, { host, marker, password, stats }:
     if (!(await firstOf(begun, closed))) return;
     for await (const chunk of chunksOf(job.stdin)) yield Buffer.isBuffer(chunk) ? chunk : Buffer.from(chunk);
   }
-  const input = Readable.from(inputChunks(), { objectMode: false, highWaterMark: 1 << 20 });
+  // As objects: a stream of bytes would copy its chunks into larger ones.
+  const input = Readable.from(inputChunks());
   input.on('error', (error) =>
     failHere(
       remoteError(host, 'REMOTE_INPUT_FAILED', {

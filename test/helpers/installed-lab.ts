@@ -16,7 +16,7 @@ type State = keyof typeof STATES;
 
 /**
  * A cluster that this checkout has installed, as it is right after: hosts, cluster file, lock file and state directory. It is installed once, and again
- * when anything of what installs it has changed; after that it comes from a snapshot. Two tests with the same state take turns.
+ * when anything of what installs it has changed; after that it comes from a snapshot. Suites with the same state stand in one lane (test/suites.mjs).
  */
 export async function installedLab(state: State): Promise<TestLab> {
   const name = labName(state);
@@ -52,7 +52,7 @@ const TOLD = `s_told() {
   ${KUBECTL} get nodes -o jsonpath='{range .items[*]}{.status.conditions[?(@.type=="Ready")].lastHeartbeatTime} {.status.conditions[?(@.type=="Ready")].status}{"\\n"}{end}' |
     awk -v since="$s_since" '$1 < since || $2 != "True" { left++ } END { exit NR == 0 || left > 0 }'
 }
-until s_told 2>/dev/null; do sleep 0.2; done`;
+until s_told 2>/dev/null; do sleep 1; done`;
 
 /** Its hosts have just started: what waits for something else needs a moment, on a machine with much to do a long one. */
 export async function well(lab: TestLab): Promise<TestLab> {

@@ -42,6 +42,9 @@ export const objectsIn = oncePerText((text): readonly OwnObject[] =>
 export const serverSideApply = (manager: string): string =>
   `${KUBECTL} apply --server-side --force-conflicts --field-manager=${quote(manager)}`;
 
+/** The same for a manifest of ours. The API server refuses unknown fields by itself; kubectl would first have it make the schemas of all, and read them. */
+const applyOwn = (name: string): string => `${serverSideApply(`slipway-${name}`)} --validate=false`;
+
 /** What the cluster remembers of a manifest that was applied: see applyManifest. */
 export const manifestDigest = (text: string, filledIn = ''): string => sha256(text + filledIn);
 
@@ -62,7 +65,7 @@ export function applyManifest(name: string, text: string, filledIn?: string): Sc
     kind: 'script',
     // A new API server makes its own namespaces and roles in its first second.
     script: `s_apply() {
-${serverSideApply(`slipway-${name}`)} -f - <<${filledIn === undefined ? `'${end}'` : end}
+${applyOwn(name)} -f - <<${filledIn === undefined ? `'${end}'` : end}
 ${text}
 ---
 ${record({ [name]: digest })}
@@ -101,7 +104,7 @@ export interface ServiceRemoval {
 export function removeService({ service, manifests, files }: ServiceRemoval): ScriptAction {
   // Applied by the same field manager without the digest, the record loses it.
   const forget = manifests.map(
-    (name) => `${serverSideApply(`slipway-${name}`)} -f - <<'SLIPWAY_END' || return
+    (name) => `${applyOwn(name)} -f - <<'SLIPWAY_END' || return
 ${record()}
 SLIPWAY_END
 `,

@@ -26,7 +26,8 @@ s_unpack() {
   }
   s_share .archive "$7"
   mkdir new
-  $9 .archive | tar -xf - -C new --no-same-owner
+  # GNU tar copies 10 KiB at a time unless it is told otherwise; others do not hear it.
+  $9 .archive | TAR_OPTIONS=-b512 tar -xf - -C new --no-same-owner
   { echo digest "$8"; find new -type f -printf '%s %T@ %P\n'; } >.manifest.new
   mv .manifest.new new/.manifest
   chmod 0755 new

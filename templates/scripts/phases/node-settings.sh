@@ -14,5 +14,5 @@ s_record() {
   s_data=$(for s_node; do printf ',"%s":"%s"' "$s_node" "$s_keys"; done)
   s_data=$(printf '"metadata":{"name":"%s","labels":{"app.kubernetes.io/managed-by":"slipway"}},"data":{%s}' "$RECORD" "${s_data#,}")
   s_kubectl -n kube-system patch configmap "$RECORD" --type merge -p "{$s_data}" ||
-    printf '{"apiVersion":"v1","kind":"ConfigMap",%s}' "$s_data" | $KUBECTL -n kube-system create -f -
+    printf '{"apiVersion":"v1","kind":"ConfigMap",%s}' "$s_data" | $KUBECTL -n kube-system create --validate=false -f -
 }
