@@ -20,6 +20,7 @@ import { ready } from '../src/phases/ready.ts';
 import { removedHosts } from '../src/phases/removed-hosts.ts';
 import { reviveNodes, reviveServers } from '../src/phases/revive.ts';
 import { runtime } from '../src/phases/runtime.ts';
+import { saveEtcd } from '../src/phases/upgrade/save-etcd.ts';
 import { userManifests } from '../src/phases/user-manifests.ts';
 import { checkBundle } from '../src/verbs/guards/bundle.ts';
 import { refuseChanges, refuseOtherChanges } from '../src/verbs/guards/changes.ts';
@@ -48,6 +49,7 @@ export const apply: Playbook<Context, OpenCluster> = {
     fetchArtifacts,
     prepareHost,
     deliverArtifacts,
+    saveEtcd,
     admission,
     etcd,
     controlPlane,

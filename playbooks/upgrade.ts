@@ -18,7 +18,7 @@ export const upgrade: Playbook<Context, OpenCluster> = {
   ...apply,
   verb: 'upgrade',
   checks: [refuseUnsafeVersions, ...checksButVersions, rehearse],
-  phases: [saveEtcd, ...apply.phases, drainNodes, prune],
+  phases: [...apply.phases, drainNodes, prune],
 };
 
 /** What waits for the nodes on the way back. */
@@ -28,5 +28,5 @@ const servers = [etcd, controlPlane, addons, nodes, userManifests];
 export const rollback: Playbook<Context, OpenCluster> = {
   ...upgrade,
   checks: [refuseUnsafeRollback, ...checksButVersions, rehearse],
-  phases: [saveEtcd, drainNodes, ...apply.phases.filter((phase) => !servers.includes(phase)), ...servers],
+  phases: [saveEtcd, drainNodes, ...apply.phases.filter((phase) => ![saveEtcd, ...servers].includes(phase)), ...servers],
 };

@@ -32,10 +32,12 @@ const suites = [];
 const failures = [];
 try {
   await setUp();
-  // Integration tests mostly wait: the others take the time that they leave.
+  // Integration tests mostly wait: unit tests, and what hosts are to have, take the time that they leave. Both look at the links and ports of this machine,
+  // which labs change.
   const [here, there] = [levels.filter((level) => !onHosts.includes(level)), levels.filter((level) => onHosts.includes(level))];
-  const ended = await Promise.allSettled([...here.map((level) => runLevel(level)), runOnHosts(there)]);
+  const ended = await Promise.allSettled([...here.map((level) => runLevel(level)), there.length > 0 && prepareHosts()]);
   for (const { status, reason } of ended) if (status === 'rejected') throw reason;
+  for (const level of there) await Promise.all(level === 'lab' ? lanes.map((_, i) => runLevel(level, i + 1)) : [runLevel(level)]);
 } catch (error) {
   console.error(`Set-up failed: ${error.message}`);
   for (let cause = error.cause; cause !== undefined; cause = cause.cause) console.error(`  because: ${cause.message}`);
@@ -57,11 +59,9 @@ async function setUp() {
   await build();
 }
 
-async function runOnHosts(wanted) {
-  if (wanted.length === 0) return;
+async function prepareHosts() {
   const exitCode = await step('what hosts are to have', () => node([join(root, 'test/hosts.mjs')], { way: idly, stdout: 'inherit' }));
   if (exitCode !== 0) throw new Error('what hosts are to have could not be made: see above');
-  for (const level of wanted) await Promise.all(level === 'lab' ? lanes.map((_, i) => runLevel(level, i + 1)) : [runLevel(level)]);
 }
 
 /** Runs Node.js. Returns its exit code; undefined: it was ended, with all it has started, because the run's time is up. */

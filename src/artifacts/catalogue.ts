@@ -1,4 +1,4 @@
-import { SlipwayError, bug } from '../base/errors.ts';
+import { SlipwayError, bug, type Where } from '../base/errors.ts';
 import { ARTEFACT_NAMES, type ArtefactName } from '../config/artefact-names.ts';
 import type { Architecture, Artefact } from './types.ts';
 
@@ -78,9 +78,9 @@ const binaries = {
 export type BinaryArtefactName = keyof typeof binaries;
 export type ImageArtefactName = Extract<ArtefactName, `image-${string}`>;
 
-/** Throws ARTIFACT_VERSION_UNKNOWN (usage) for a Kubernetes version that the catalogue does not know. */
-export function componentVersions(kubernetesVersion: string): ComponentVersions {
-  return { kubernetes: kubernetesVersion, kubelet: kubernetesVersion, ...common, ...rowOf(kubernetesVersion) };
+/** Throws ARTIFACT_VERSION_UNKNOWN (usage) for a Kubernetes version that the catalogue does not know; `where` is where it was read. */
+export function componentVersions(kubernetesVersion: string, where: Where = {}): ComponentVersions {
+  return { kubernetes: kubernetesVersion, kubelet: kubernetesVersion, ...common, ...rowOf(kubernetesVersion, where) };
 }
 
 export interface CatalogueRequest {
@@ -150,12 +150,13 @@ export function versionOf(name: string, versions: ComponentVersions): string {
   }
 }
 
-function rowOf(kubernetesVersion: string): Partial<Others> {
+function rowOf(kubernetesVersion: string, where: Where): Partial<Others> {
   const row = table[kubernetesVersion];
   if (row) return row;
   throw new SlipwayError(`Kubernetes ${kubernetesVersion} is not in the catalogue of this Slipway`, {
     code: 'ARTIFACT_VERSION_UNKNOWN',
     category: 'usage',
+    where,
     hint: `Use one of ${kubernetesVersions.join(', ')}.`,
   });
 }

@@ -24,9 +24,9 @@ export interface StoreOptions {
 export interface ResolveOptions extends WaitOptions {
   /**
    * `extend` (default): what the lock does not know yet is added to it, or an error where only what is locked may be fetched. `replace`: the
-   * lock is written anew with exactly these artefacts, whatever it said before.
+   * lock is written anew with exactly these artefacts, whatever it said before. `leave`: as `extend`, and the lock is not written.
    */
-  lock?: 'extend' | 'replace' | undefined;
+  lock?: 'extend' | 'replace' | 'leave' | undefined;
 }
 
 export interface Store {
@@ -82,7 +82,7 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
     resolve: guarded(async (artefacts: readonly Artefact[], options: ResolveOptions = {}) => {
       const mode = options.lock ?? 'extend';
       const lock = mode === 'replace' ? emptyLock : await currentLock();
-      if (mode === 'extend' && lockedOnly && lockPath) requireLocked(lock, artefacts, lockPath);
+      if (mode !== 'replace' && lockedOnly && lockPath) requireLocked(lock, artefacts, lockPath);
       const wanted = artefacts.map((artefact): Wanted => ({ artefact, locked: lockedIn(lock, artefact) }));
 
       const found = await lookFor(wanted);
@@ -95,7 +95,7 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
         const added = result.filter((entry) => !lockedIn(lock, entry));
         // Another cluster file beside this one may want other versions.
         if (mode === 'replace') await writeLock(lockPath, mergeLock(await readLock(lockPath).catch(() => emptyLock), result));
-        else if (added.length > 0) await writeLock(lockPath, mergeLock(await readLock(lockPath), added));
+        else if (mode === 'extend' && added.length > 0) await writeLock(lockPath, mergeLock(await readLock(lockPath), added));
       }
       return result.map((entry) => lockedIn(lock, entry) ?? entry);
     }),

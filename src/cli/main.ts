@@ -57,10 +57,11 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
     io.stdout.write(program.helpInformation());
     return exitCodes.ok;
   }
-  // Of what there is not, `help` says only that it is no command, and `--help` nothing.
-  const unknown = argv[0] === 'help' && argv[1] !== undefined && !program.commands.some((command) => command.name() === argv[1]);
+  // `help` knows commands of one word alone, and of what there is not says nothing.
+  const asked = argv[0] === 'help' ? argv.slice(1).filter((word) => !word.startsWith('-')) : [];
+  const isKnown = commands.some(({ name }) => `${name} `.startsWith(`${asked.join(' ')} `) || asked.join(' ').startsWith(`${name} `));
   try {
-    await program.parseAsync(unknown ? [argv[1]!] : argv, { from: 'user' });
+    await program.parseAsync(asked.length === 0 ? argv : isKnown ? [...asked, '--help'] : asked, { from: 'user' });
     return code;
   } catch (error) {
     if (!(error instanceof CommanderError)) return failed(error, { argv, io });

@@ -58,6 +58,8 @@ export interface Leaves {
   mounts?: readonly string[];
   /** Addresses of the host's loopback. */
   addresses?: readonly string[];
+  /** Kernel parameters that it sets by itself. */
+  sysctls?: readonly string[];
 }
 
 export interface Declaration {
@@ -118,6 +120,8 @@ export interface ManifestSpec {
   data: Readonly<Record<string, unknown>>;
   /** What the host's own shell fills in where the template has $(...): it is applied again when any of this is another. */
   filledFrom?: readonly (CertificateSpec | Reference)[];
+  /** Nodes that a new cluster is to have before: pods that are to be apart would all go to the first one, and stay there. */
+  spreadOver?: readonly string[];
 }
 
 /**

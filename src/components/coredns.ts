@@ -25,6 +25,7 @@ export const coredns: Component = {
         {
           name: 'coredns',
           summary: 'apply CoreDNS',
+          spreadOver: able.slice(0, replicas).map(({ name }) => name),
           template: 'coredns/coredns.yaml.hbs',
           data: {
             image: imageReference('image-coredns', versions.coredns),

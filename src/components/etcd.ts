@@ -195,4 +195,4 @@ export const SNAPSHOT_SCRIPT = {
 
 /** Shell text that succeeds when a member's data are those of this version's minor, whether it runs or not: in its file a key stands right before its value. */
 export const hasDataOf = (version: string): Shell =>
-  sh`grep -qasF ${`clusterVersion${version.replace(/\d+$/, '0')}`} ${`${DATA}/member/snap/db`}`;
+  sh`grep -qasF ${`clusterVersion${version.replace(/\.\d+$/, '.0')}`} ${`${DATA}/member/snap/db`}`;

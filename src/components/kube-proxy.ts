@@ -18,7 +18,16 @@ export const kubeProxy: Component = {
   runsOn: isNode,
   rollout: 'batches',
   ownedPaths: [`${UNITS}/kube-proxy.service`],
-  leaves: { links: ['kube-ipvs0'], chains: ['KUBE'], tables: ['kube-proxy'] },
+  leaves: {
+    links: ['kube-ipvs0'],
+    chains: ['KUBE'],
+    tables: ['kube-proxy'],
+    // kubernetes, cmd/kube-proxy/app/conntrack.go and pkg/proxy/ipvs/proxier.go
+    sysctls: [
+      ...['max', 'tcp_timeout_established', 'tcp_timeout_close_wait'].map((name) => `net.netfilter.nf_conntrack_${name}`),
+      ...['conntrack', 'conn_reuse_mode', 'expire_nodest_conn', 'expire_quiescent_template'].map((name) => `net.ipv4.vs.${name}`),
+    ],
+  },
   declare({ cluster, host, facts }) {
     const identity = { name: 'kube-proxy', user: 'system:kube-proxy', server: nodeApiServer(cluster) };
     return {

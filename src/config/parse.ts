@@ -28,16 +28,15 @@ export function parseCluster(text: string, path: string): LoadedCluster {
   const foreign = foreignFile(value);
   if (foreign.length > 0) throw problemsError(foreign, path, locate);
   const unread = readCorefile(value, path);
-  if (unread) throw problemsError([unread], path, locate);
   // A schema that is used once is not worth compiling.
   const parsed = clusterFileSchema.safeParse(value, { jitless: true });
   if (!parsed.success) {
     const problems = toProblems(parsed.error.issues, value, { keysAt, examplesAt, allowedAt });
-    throw problemsError([...withoutEchoes(problems, value), ...problemsOfRest(value, problems, path)], path, locate);
+    throw problemsError([...unread, ...withoutEchoes(problems, value), ...problemsOfRest(value, problems, path)], path, locate);
   }
   const cluster = toCluster(parsed.data, (relative) => resolvePath(relative, path));
   const problems = checkRules(cluster, parsed.data);
-  const errors = problems.filter((problem) => problem.warning === undefined);
+  const errors = [...unread, ...problems.filter((problem) => problem.warning === undefined)];
   if (errors.length > 0) throw problemsError(errors, path, locate);
   return { cluster, warnings: problems.map((problem) => toWarning(problem, locate)), locate };
 }
@@ -51,19 +50,17 @@ function withoutOwnKeys(value: unknown): unknown {
 const COREFILE = ['spec', 'addons', 'coredns', 'corefile', 'file'] as const;
 
 /** Puts the text of a Corefile that is named in the place of its name: it is checked like one that stands there. */
-function readCorefile(value: unknown, path: string): Problem | undefined {
+function readCorefile(value: unknown, path: string): Problem[] {
   const name = valueAt(value, COREFILE);
-  if (typeof name !== 'string') return undefined;
-  const file = resolvePath(name, path);
+  if (typeof name !== 'string') return [];
+  const coredns = valueAt(value, COREFILE.slice(0, 3)) as Record<string, unknown>;
   try {
-    (valueAt(value, COREFILE.slice(0, 3)) as Record<string, unknown>)['corefile'] = readFileSync(file, 'utf8');
-    return undefined;
+    coredns['corefile'] = readFileSync(resolvePath(name, path), 'utf8');
+    return [];
   } catch (error) {
-    return {
-      path: COREFILE,
-      message: `the Corefile cannot be read: ${messageOf(error)}`,
-      hint: 'The path is relative to the directory of this file.',
-    };
+    delete coredns['corefile'];
+    const message = `the Corefile cannot be read: ${messageOf(error)}`;
+    return [{ path: COREFILE, message, hint: 'The path is relative to the directory of this file.' }];
   }
 }
 

@@ -50,13 +50,13 @@ function keep({ action }: Step): string {
 /** Opens a change: what change.sh wants to know of its gates, and what they compare with. What cannot be noted is no reason not to begin. */
 function opening(change: readonly Step[], index: number): string {
   const gates = change.flatMap(({ action }) => (action.kind === 'wait' ? [action] : []));
-  const apart = (texts: readonly (Shell | undefined)[]): string[] => texts.flatMap((text) => (text === undefined ? [] : [`( ${text}\n)`]));
+  const apart = (text: Shell | undefined): Shell[] => (text === undefined ? [] : [`( ${text}\n)`]);
   return [
     '',
-    `s_again() { ${['true', ...apart(gates.map((gate) => shellFor(gate, [])))].join(' && ')}; }`,
-    `s_irreversible() { ${['false', ...apart(gates.map(({ irreversible }) => irreversible))].join(' || ')}; }`,
+    `s_again() { ${['true', ...gates.flatMap((gate) => apart(shellFor(gate, [])))].join(' && ')}; }`,
+    `s_irreversible() { ${['false', ...gates.flatMap(({ irreversible }) => apart(irreversible))].join(' || ')}; }`,
     sh`s_open ${index} ${change[0]!.change!}`,
-    ...apart(gates.map(({ before }) => before)).map((noting) => `${noting} </dev/null >/dev/null 2>&1`),
+    ...gates.flatMap(({ before }) => apart(before)).map((noting: Shell) => `${noting} </dev/null >/dev/null 2>&1`),
     '',
   ].join('\n');
 }

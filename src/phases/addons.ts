@@ -6,6 +6,7 @@ import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { wantedDigest } from '../engine/plan.ts';
 import type { Desired, StepId } from '../engine/step.ts';
+import { registeredNodes } from '../view/nodes.ts';
 import { appliedObjects } from '../view/objects.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
 import { serves } from './rollout/turn.ts';
@@ -15,7 +16,7 @@ import { certificateState, referenceState } from './issue-certificates.ts';
 import { applyManifest, manifestDigest, objectsIn, previewManifest, removeService } from './steps/manifests.ts';
 import { observerOf } from './nodes.ts';
 import { changedBy, editsOf, editText } from './steps/ownership.ts';
-import { addonStep, apiStep, identityStep, revivedStep, servesStep, unitStep } from './steps/step-ids.ts';
+import { addonStep, apiStep, identityStep, kubeletUpStep, revivedStep, servesStep, unitStep } from './steps/step-ids.ts';
 
 export const addons: Phase<Context> = {
   id: 'addons',
@@ -57,7 +58,7 @@ function application(context: Context, { host, component, declaration }: OnHost)
   return [
     ...files,
     ...declaration.manifests!.map((spec): Desired => {
-      const { name, summary, template, data, filledFrom } = spec;
+      const { name, summary, template, data, filledFrom, spreadOver = [] } = spec;
       const text = context.render(template, data);
       const filledIn = filledFrom && sourcesOf(context, host, filledFrom);
       const found = appliedObjects(stateOf(context, host));
@@ -76,6 +77,7 @@ function application(context: Context, { host, component, declaration }: OnHost)
         ...(filledFrom ? { wanted: wantedDigest({ action: applyManifest(name, text) }) } : {}),
         lane: 'api',
         needs: [apiStep(host), ...(filledFrom?.includes('document:cluster-id') ? [identityStep(host)] : []), ...files.map(({ id }) => id)],
+        after: (registeredNodes(context)?.size ?? 0) < spreadOver.length ? spreadOver.map((node) => kubeletUpStep({ name: node })) : [],
       };
     }),
   ];

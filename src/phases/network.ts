@@ -1,4 +1,5 @@
 import { sh } from '../base/quote.ts';
+import { scriptOf } from '../base/scripts.ts';
 import { etcdStore, flanneld } from '../components/flanneld.ts';
 import { kubeControllerManager } from '../components/kube-controller-manager.ts';
 import { kubeProxy } from '../components/kube-proxy.ts';
@@ -13,7 +14,7 @@ import { install, type Installation } from './steps/install.ts';
 import { observerOf } from './nodes.ts';
 import { rolledOut } from './rollout/index.ts';
 import { isLoaded, RESTARTS, running } from './rollout/turn.ts';
-import { flannelStoreStep, unitStep } from './steps/step-ids.ts';
+import { flannelStoreStep, kubeletUpStep, unitStep } from './steps/step-ids.ts';
 
 export const network: Phase<Context> = {
   id: 'network',
@@ -31,7 +32,7 @@ export const network: Phase<Context> = {
       ...added.map((host) => kubeletIsUp(context, host)),
       ...first.filter((step) => !startsFlanneld(step)),
       ...onceNodesGetSubnets(context, first.filter(startsFlanneld)),
-    ];
+    ].flatMap((step) => (isFirstProxy(context, step) ? [noteSysctls(step), step] : [step]));
   },
 };
 
@@ -41,7 +42,7 @@ const CONTROLLER_MANAGER = 'kube-controller-manager.service';
 
 /** flanneld looks for its node when it starts, and then every three seconds; a kubelet that is up registers it at once. */
 const kubeletIsUp = (context: Context, host: Host): Desired => ({
-  id: stepId(host.name, kubelet.name, 'up'),
+  id: kubeletUpStep(host),
   host: host.name,
   summary: 'wait until the kubelet is up',
   action: {
@@ -53,6 +54,20 @@ const kubeletIsUp = (context: Context, host: Host): Desired => ({
   },
   after: [unitStep(host, kubelet)],
   onlyIfAny: [unitStep(host, flanneld)],
+});
+
+const isFirstProxy = ({ states }: Context, { host, action }: Desired): boolean =>
+  action.kind === 'unit' && action.name === `${kubeProxy.name}.service` && states[host]?.units[action.name]?.loaded !== true;
+
+/** For reset. They come with modules, of which the kubelet's own rules have loaded that for connections by now. */
+const noteSysctls = (start: Desired): Desired => ({
+  id: stepId(start.host, kubeProxy.name, 'sysctls'),
+  host: start.host,
+  summary: 'note the kernel parameters that kube-proxy is going to set',
+  action: { kind: 'script', script: scriptOf('phases/note-sysctls', { KEYS: kubeProxy.leaves!.sysctls! }) },
+  ...(start.lane && { lane: start.lane }),
+  after: [...(start.needs ?? []), ...(start.after ?? [])],
+  onlyIfAny: [start.id],
 });
 
 /**

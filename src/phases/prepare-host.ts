@@ -8,7 +8,7 @@ import { stepId, type Desired } from '../engine/step.ts';
 import { artefactNames, artefactVersion } from './deliver-artifacts.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { stopForeign } from './foreign/units.ts';
-import { recordIdentity } from './context/identity.ts';
+import { recordIdentity, recordRotations } from './context/identity.ts';
 import { install, stepsOf } from './steps/install.ts';
 
 export const prepareHost: Phase<Context> = {
@@ -20,6 +20,7 @@ export const prepareHost: Phase<Context> = {
     ...plannedHosts(context).flatMap((host) => [...record(context, host), ...modules(context, host), ...formerFiles(context, host)]),
     ...stepsOf(install(context, node)),
     ...recordIdentity(context),
+    ...recordRotations(context),
   ],
 };
 

@@ -1,15 +1,19 @@
 import { SlipwayError } from '../base/errors.ts';
 import { quote, sh, type Shell } from '../base/quote.ts';
 import { size } from '../base/words.ts';
+import { API_ENDPOINT_UNIT } from '../components/api-endpoint.ts';
 import { STATE_COPIES } from '../components/backup.ts';
 import { DATA, etcd, LOCAL_ETCDCTL } from '../components/etcd.ts';
+import { components } from '../components/index.ts';
+import { node } from '../components/node.ts';
 import { controlPlanes, etcdMembers, isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Emit } from '../engine/events.ts';
 import type { Phase } from '../engine/phase.ts';
 import { OPERATOR, stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
 import { keptData, peerUrl, RESTORED_FROM, restoredFrom } from '../view/members.ts';
-import type { Context } from './context/context.ts';
+import { stateOf, type Context } from './context/context.ts';
+import { FORGET_IDENTITY } from './foreign/units.ts';
 import { REGISTER, restartAfterRestore } from './nodes.ts';
 import { LOG_BYTES, restoredData, START_API } from './restore.ts';
 import { isLoaded } from './rollout/turn.ts';
@@ -97,6 +101,7 @@ echo ${quote(name)} >${RESTORED_FROM}`,
           needs: [...prepared, ...stopped],
         }),
       ),
+      ...cluster.hosts.flatMap((host) => keysOn(context, host).map((key) => waiting(key, { needs: stopped }))),
       ...installations.map(({ host, start }) => {
         const fresh = lacking.includes(host);
         return { ...waiting(start!, { needs: fresh ? [step(host, 'etcd')] : [] }), ...(fresh ? { found: 'it has other data' } : {}) };
@@ -133,13 +138,33 @@ echo ${quote(name)} >${RESTORED_FROM}`,
         .map((host) =>
           script(host, 'node', {
             summary: 'start its kubelet, flanneld and kube-proxy anew',
-            text: REGISTER,
+            text: startEndpoint(context, host) + REGISTER,
             needs: servers.map((server) => step(server, 'api')),
           }),
         ),
     ];
   },
 });
+
+/** The keys, certificates and authorities that the other daemons of a host have: those of the backup may be from before a rotation. */
+function keysOn(context: Context, host: Host): Desired[] {
+  const { files } = stateOf(context, host);
+  const keys = installOn(context, host, ...components.filter((component) => component !== etcd && component !== node))
+    .flatMap(({ inputs }) => inputs)
+    .filter(({ action }) => action.kind === 'file' && 'ref' in action.content && files[action.path] !== undefined);
+  const forget: Desired = {
+    id: stepId(host.name, 'restore', 'identity'),
+    host: host.name,
+    summary: 'forget the certificate that its kubelet has renewed by itself',
+    action: { kind: 'script', script: FORGET_IDENTITY },
+    onlyIfAny: keys.map(({ id }) => id),
+  };
+  return [...keys, forget];
+}
+
+/** It was stopped where it knew other authorities. */
+const startEndpoint = (context: Context, host: Host): Shell =>
+  isLoaded(context, host, API_ENDPOINT_UNIT) ? sh`systemctl start ${API_ENDPOINT_UNIT}\n` : '';
 
 /** From here on it is the state directory of who restores that counts, be it an older one. */
 const forgetCopies = sh`rm -rf ${STATE_COPIES}`;

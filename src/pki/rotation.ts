@@ -1,5 +1,5 @@
 import { OPERATOR } from '../engine/step.ts';
-import type { Authority, AuthorityRecord, Inventory, Rotating } from './types.ts';
+import { authorities as all, type Authority, type AuthorityRecord, type Inventory, type Rotating } from './types.ts';
 
 /** Secrets that are replaced in stages as authorities are. */
 export const rotatedSecrets = ['service-account.key', 'encryption-key'] as const;
@@ -31,8 +31,17 @@ export function nextStage({ generation, other }: Rotating<{ generation: number }
   return other.dropped ? 'forget' : 'drop';
 }
 
-export const stageOf = ({ authorities, secrets }: Inventory, name: Rotatable): Stage =>
-  nextStage((isSecret(name) ? secrets[name] : authorities[name]) ?? { generation: 0 });
+const recordOf = ({ authorities, secrets }: Inventory, name: Rotatable): Rotating<{ generation: number }> =>
+  (isSecret(name) ? secrets[name] : authorities[name]) ?? { generation: 1 };
+
+export const stageOf = (inventory: Inventory, name: Rotatable): Stage => nextStage(recordOf(inventory, name));
+
+/** How many stages of rotations have changed something for hosts, of all authorities and keys together: it only grows, and is 0 before the first. */
+export function stagesTaken(inventory: Inventory): number {
+  const ahead: Record<Stage, number> = { add: 0, use: 1, drop: -1, forget: 0 };
+  const records = [...all, ...rotatedSecrets].map((name) => recordOf(inventory, name));
+  return records.reduce((sum, record) => sum + 3 * (record.generation - 1) + ahead[nextStage(record)], 0);
+}
 
 /** An authority whose key is kept elsewhere: its certificates are signed there. */
 export const signsElsewhere = (authority: AuthorityRecord | undefined): boolean =>

@@ -1,13 +1,11 @@
-import { X509Certificate } from 'node:crypto';
 import { SlipwayError } from '../base/errors.ts';
-import { sh } from '../base/quote.ts';
 import { list } from '../base/words.ts';
-import { KUBELET_IDENTITY } from '../components/kubelet.ts';
 import { OPERATOR } from '../engine/step.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
 import { certificatesOf } from '../phases/issue-certificates.ts';
 import { signsElsewhere } from '../pki/rotation.ts';
 import type { AuthorityRecord } from '../pki/types.ts';
+import { certificatesProbe, heldIn } from '../view/certificates.ts';
 import type { OpenCluster } from './open/cluster.ts';
 
 const DAY = 24 * 60 * 60 * 1000;
@@ -74,12 +72,10 @@ export async function certificates(open: OpenCluster): Promise<CertificatesRepor
     .filter(({ name }) => context.facts[name] !== undefined)
     .map(async (host): Promise<CertificateStatus[]> => {
       const wanted = certificatesOf(context, host);
-      const paths = [...wanted.map(({ certificatePath }) => certificatePath), KUBELET_IDENTITY];
-      const ends = endsIn((await (await open.runner(host.name)).run(readingScript(paths))).stdout);
-      return wanted.map(({ name, certificatePath }) => {
-        // What the kubelet has renewed by itself takes the place of what it was given.
-        const path = name === 'kubelet' && ends.has(KUBELET_IDENTITY) ? KUBELET_IDENTITY : certificatePath;
-        return { host: host.name, name, path, ...(ends.has(path) ? timed(ends.get(path)!) : {}) };
+      const held = heldIn((await (await open.runner(host.name)).run(certificatesProbe(wanted))).stdout);
+      return wanted.map((certificate) => {
+        const { path, notAfter } = held(certificate);
+        return { host: host.name, name: certificate.name, path, ...(notAfter === undefined ? {} : timed(notAfter)) };
       });
     });
   const all = [...known, ...(await Promise.all(onHosts)).flat()];
@@ -103,23 +99,3 @@ const authority = (
   notAfter: record.notAfter,
   ...(record.ca && { ca: record.ca.name, signsElsewhere: signsElsewhere(record) }),
 });
-
-/** A file may hold the key too: only certificates leave the host. */
-const readingScript = (paths: readonly string[]): string => sh`for s_p in ${paths}; do
-  printf '@%s\n' "$s_p"
-  sed -n '/-BEGIN CERTIFICATE-/,/-END CERTIFICATE-/p' "$s_p" 2>/dev/null
-done`;
-
-/** By path, when the first certificate of each file ends, in milliseconds since 1970. */
-export function endsIn(printed: string): Map<string, number> {
-  return new Map(
-    printed.split(/^@/m).flatMap((part): [string, number][] => {
-      const end = part.indexOf('\n');
-      try {
-        return [[part.slice(0, end), Date.parse(new X509Certificate(part.slice(end + 1)).validTo)]];
-      } catch {
-        return [];
-      }
-    }),
-  );
-}

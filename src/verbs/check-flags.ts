@@ -96,6 +96,6 @@ export async function fetchAndCheckFlags({ unchecked, onFetch, ...question }: Fe
   const missing = unchecked.flatMap((one) => one.missing ?? []);
   if (missing.length === 0) return;
   onFetch(missing.map(({ name, version }) => `${name} ${version}`));
-  await question.store.resolve(missing, { signal: question.signal });
+  await question.store.resolve(missing, { signal: question.signal, lock: 'leave' });
   await checkFlags(question);
 }

@@ -92,14 +92,22 @@ export function planning(
   let unchecked: readonly Unchecked[] | undefined;
   let manifests: Manifests | undefined;
   let ownFiles: Context['ownFiles'];
+  const askForFlags = (): Promise<void> =>
+    fetchAndCheckFlags({
+      ...question,
+      unchecked: unchecked ?? [],
+      onFetch: (names) => emit({ code: 'stage', stage: 'check', detail: `fetching ${names.join(', ')} to ask for flags` }),
+    });
+  // The binaries of another version are seldom here, and it is for them that flags have gone: an upgrade asks them in its rehearsal.
+  const rehearsed = upgrading ? { ...whole, checks: [...whole.checks, askForFlags] } : whole;
   return {
-    playbook: withoutPhases(whole, skipPhase),
+    playbook: withoutPhases(rehearsed, skipPhase),
     by: open,
     gather: async () => {
       // Once for a run; before any host is asked, because the file alone can be wrong here.
       if (unchecked === undefined) {
         unchecked = await checkFlags(question);
-        for (const one of unchecked)
+        for (const one of unchecked.filter(({ missing }) => !(upgrading && missing)))
           emit({ code: 'warning', ...uncheckedWarning(one, 'apply fetches it and checks them before it changes a host') });
       }
       manifests ??= await readManifests(open);
@@ -118,11 +126,7 @@ export function planning(
         emit({ code: 'stage', stage: 'check', detail: work });
         await store.resolve(wanted, { signal: stop });
       }
-      await fetchAndCheckFlags({
-        ...question,
-        unchecked: unchecked ?? [],
-        onFetch: (names) => emit({ code: 'stage', stage: 'check', detail: `fetching ${names.join(', ')} to ask for flags` }),
-      });
+      if (!upgrading) await askForFlags();
     },
     emit,
     stop,

@@ -2,7 +2,7 @@ import { access } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import semver from 'semver';
-import { discard as discardPlaybook, restore as playbook, restoreFromBackup } from '../../playbooks/restore.ts';
+import { discard as discardPlaybook, restore as memberPlaybook, restoreFromBackup } from '../../playbooks/restore.ts';
 import { SNAPSHOT, type Backup, type Manifest } from '../backup/archive.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { sh } from '../base/quote.ts';
@@ -22,8 +22,7 @@ import { apply } from './apply.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { lockPathOf } from './open/store.ts';
 import { applying } from './planning.ts';
-import { conclude, working, type Confirm } from './run.ts';
-import { renewCopies } from './state-copies.ts';
+import { conclude, renewCopies, working, type Confirm } from './run.ts';
 
 export interface RestoreOptions extends RestoreFrom {
   confirm: Confirm;
@@ -33,7 +32,7 @@ export interface RestoreOptions extends RestoreFrom {
 export async function restore(open: OpenCluster, { confirm, ...from }: RestoreOptions): Promise<Finish> {
   const finish = await runPipeline({
     ...working(open),
-    playbook: playbook(from),
+    playbook: memberPlaybook(from),
     gather: () => open.gather({ reach: { beside: 'servers' } }),
     confirm: (plan, { context }) => confirm({ plan, context, diffs: {} }),
   });
@@ -90,12 +89,14 @@ const SILENCE = 10 * 60_000;
 export interface Snapshot extends Pick<SnapshotToRestore, 'size' | 'sha256'> {
   /** ISO 8601. */
   taken: string;
+  /** The state directory is that of its time, which may be before a rotation. */
+  withKeys: boolean;
   read(): AsyncIterable<Uint8Array>;
 }
 
 export function snapshotIn({ manifest, snapshot }: Backup): Snapshot {
   const { size, sha256 } = manifest.files.find(({ name }) => name === SNAPSHOT)!;
-  return { size, sha256, taken: manifest.taken, read: snapshot };
+  return { size, sha256, taken: manifest.taken, withKeys: true, read: snapshot };
 }
 
 /**
@@ -133,7 +134,7 @@ export async function snapshotBeforeUpgrade(open: OpenCluster): Promise<Snapshot
     );
     return stream;
   };
-  return { size: Number(size), sha256: sha256!, taken: taken!, read };
+  return { size: Number(size), sha256: sha256!, taken: taken!, withKeys: false, read };
 }
 
 /** Unlike a backup, a snapshot brings no keys along. Throws RESTORE_KEY_DROPPED (refused) where nothing in it was encrypted with the oldest key that is left. */
@@ -154,7 +155,8 @@ async function refuseDroppedKey({ state, runner }: OpenCluster, { host, path }: 
 /** Gives etcd the data of a snapshot, and makes of the hosts what the cluster file says. Wherever it was ended, it can be begun again. */
 export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: { snapshot: Snapshot; confirm: Confirm }): Promise<Finish> {
   const { size, sha256 } = snapshot;
-  const pipeline = applying(open, { confirm, playbook: restoreFromBackup({ size, sha256, run: open.lock.run }) });
+  const playbook = restoreFromBackup({ size, sha256, run: open.lock.run });
+  const pipeline = applying(open, { confirm, playbook, whom: { strangers: { restoring: snapshot.withKeys } } });
   const finish = await runPipeline({
     ...pipeline,
     operator: (gathered) => {
@@ -162,9 +164,7 @@ export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: 
       return { materials, local: { ...local, 'send-snapshot': (parameters) => send(open, parameters as SendParameters) } };
     },
     // The hosts have forgotten those of before, and the apply that follows may find nothing to change.
-    record: async ({ context }) => {
-      if (open.cluster.backup) await renewCopies(open, { context, lock: open.cluster.backup });
-    },
+    record: ({ context }) => renewCopies(open, context),
   });
   if (finish.kind === 'declined') return conclude(open, finish);
   // Somebody has agreed to all of it.

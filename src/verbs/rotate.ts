@@ -3,10 +3,11 @@ import { isSlipwayError, SlipwayError } from '../base/errors.ts';
 import { list } from '../base/words.ts';
 import { runPipeline, type Finish } from '../engine/pipeline.ts';
 import { OPERATOR } from '../engine/step.ts';
+import type { Context } from '../phases/context/context.ts';
 import { isInUse, isSecret, signsElsewhere, stageOf, type Rotatable } from '../pki/rotation.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying } from './planning.ts';
-import { conclude, type Confirm } from './run.ts';
+import { conclude, renewCopies, type Confirm } from './run.ts';
 
 export interface RotateOptions {
   /** None: what an earlier run has begun, or else all of `among`. */
@@ -59,15 +60,18 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
     });
 
   let agreed = false;
+  let context: Context | undefined;
   const run = (rotating: readonly Rotatable[]): Promise<Finish> =>
-    runPipeline(
-      applying(open, {
+    runPipeline({
+      ...applying(open, {
         playbook,
         rotating: new Set(rotating),
         // Who has agreed to the first stage has agreed to all.
         confirm: async (proposal) => agreed || (await confirm(proposal)),
       }),
-    );
+      // A scheduled backup has a new key with it before anything is encrypted with that.
+      record: (gathered) => renewCopies(open, (context = gathered.context)),
+    });
   // Pods that have read the former authority alone would not believe the new one: they need a moment in which both are accepted.
   const isUnvouched = (name: Rotatable): boolean =>
     name === 'kubernetes' && stage(name) === 'use' && signsElsewhere(state.inventory().authorities[name]);
@@ -77,7 +81,10 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
   let waitsFor: Rotated['waitsFor'];
   while (finish.kind !== 'declined') {
     const over = left.filter((name) => stage(name) === 'forget');
-    if (over.length > 0) await state.advance(new Set(over), new Map());
+    if (over.length > 0) {
+      await state.advance(new Set(over), new Map());
+      await renewCopies(open, context!);
+    }
     if (agreed && left.some(isUnvouched)) waitsFor = 'pods';
     left = left.filter((name) => !over.includes(name) && !isHeld(name) && !(agreed && isUnvouched(name)));
     if (left.length === 0) break;

@@ -1,3 +1,4 @@
+import { isSlipwayError } from '../base/errors.ts';
 import { explainUnits } from '../checks/verify/unit-log.ts';
 import { writeClusterFile } from '../config/replace.ts';
 import type { Diffs } from '../engine/current.ts';
@@ -49,9 +50,7 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
     },
     record: async (gathered) => {
       await pipeline.record?.(gathered);
-      // What encrypts them takes a moment to load.
-      if (context !== undefined && open.cluster.backup)
-        await (await import('./state-copies.ts')).renewCopies(open, { context, lock: open.cluster.backup });
+      if (context !== undefined) await renewCopies(open, context);
       context = undefined;
       await noteDebts(open, gathered.context, { paid: pays });
     },
@@ -61,6 +60,22 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
     throw error;
   });
   return conclude(open, finish);
+}
+
+/** What scheduled backups take along, after a run that has changed something. That has done its work, whatever becomes of this. */
+export async function renewCopies(open: OpenCluster, context: Context): Promise<void> {
+  const lock = open.cluster.backup;
+  if (!lock) return;
+  // What encrypts them takes a moment to load.
+  const { copyState, keepers } = await import('./state-copies.ts');
+  await copyState(open, { hosts: keepers(context), lock }).catch((error: unknown) => {
+    if (!isSlipwayError(error)) throw error;
+    open.emit({
+      code: 'warning',
+      message: `scheduled backups do not have the state directory as it is now: ${error.message}`,
+      ...(error.hint === undefined ? {} : { hint: error.hint }),
+    });
+  });
 }
 
 /** The same pipeline, which in the end notes in the cluster file what is so then; that it can is tried before anybody agrees. */

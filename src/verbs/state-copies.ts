@@ -3,11 +3,11 @@ import { join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { memberOf, sealed, type Manifest, type Member } from '../backup/archive.ts';
 import type { Lock } from '../backup/encryption.ts';
-import { isSlipwayError, SlipwayError } from '../base/errors.ts';
+import { SlipwayError } from '../base/errors.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { STATE_COPIES } from '../components/backup.ts';
 import { servers } from '../components/topology.ts';
-import type { BackupSchedule, Host } from '../config/cluster.ts';
+import type { Host } from '../config/cluster.ts';
 import { readClusterFile } from '../config/load.ts';
 import type { Context } from '../phases/context/context.ts';
 import { clusterId, everyHost } from '../phases/context/gather.ts';
@@ -81,7 +81,7 @@ export async function copyState(open: OpenCluster, { hosts, lock }: { hosts: rea
 }
 
 /** Whom the copies are for: the hosts of the control plane and of etcd, as far as they were read. */
-const keepers = ({ cluster, facts }: Context): Host[] => servers(cluster).filter(({ name }) => facts[name] !== undefined);
+export const keepers = ({ cluster, facts }: Context): Host[] => servers(cluster).filter(({ name }) => facts[name] !== undefined);
 
 /** The same for whoever asks for it: returns the hosts that have a copy now. */
 export async function pushState(open: OpenCluster, lock: Lock): Promise<string[]> {
@@ -106,15 +106,3 @@ const notCopied = (host: string, evidence: string): SlipwayError =>
     evidence,
     hint: 'make room on the host, then: slipway state push',
   });
-
-/** What scheduled backups take along, after a run that has changed something. That has done its work, whatever becomes of this. */
-export async function renewCopies(open: OpenCluster, { context, lock }: { context: Context; lock: BackupSchedule }): Promise<void> {
-  await copyState(open, { hosts: keepers(context), lock }).catch((error: unknown) => {
-    if (!isSlipwayError(error)) throw error;
-    open.emit({
-      code: 'warning',
-      message: `scheduled backups do not have the state directory as it is now: ${error.message}`,
-      ...(error.hint === undefined ? {} : { hint: error.hint }),
-    });
-  });
-}

@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { parseJson } from '../base/json.ts';
 import { once } from '../base/once.ts';
+import { scriptOf } from '../base/scripts.ts';
 import { KUBECTL } from '../components/topology.ts';
 import type { HostState } from '../engine/state.ts';
 
@@ -34,14 +35,7 @@ const USER_OBJECTS = `${JSON_TEMPLATE}{{range .items}}{{$object := printf "%s/%s
  */
 export const OBJECTS_PROBE = {
   name: 'objects',
-  script: `[ -f /etc/kubernetes/super-admin.conf ] || exit 0
-s_from=$(date +%s)
-s_found=$(timeout 8 ${KUBECTL} get ${OUR_KINDS} -A -l app.kubernetes.io/managed-by=slipway --request-timeout=5s -o go-template='${OBJECTS}') || [ $(($(date +%s) - s_from)) -ge 5 ] ||
-  case $(timeout 8 ${KUBECTL} -n kube-system get configmap kube-root-ca.crt --request-timeout=5s -o name 2>&1) in *InternalError*) echo ${UNREADABLE} ;; esac
-printf '%s\\n' "$s_found" | sed -e '/^recorded /d' -e '/^applied /s/"//g' -e '/^manifests /s/"//g'
-s_recorded=$(printf '%s\\n' "$s_found" | sed -n 's/^recorded "\\(.*\\)"$/\\1/p' | sed -e 's/\\\\n/\\n/g' -e 's/\\\\"/"/g' | grep '^{') || exit 0
-printf '%s\\n' "$s_recorded"
-printf '%s\\n' "$s_recorded" | timeout 30 ${KUBECTL} get -f - --ignore-not-found --request-timeout=5s -o go-template='${USER_OBJECTS}' | sed 's#^\\(.* \\)default/\\([^/]*\\)$#\\1/\\2#'`,
+  script: scriptOf('view/objects', { KUBECTL, KINDS: OUR_KINDS, OURS: OBJECTS, THEIRS: USER_OBJECTS, UNREADABLE }),
 };
 
 type Fields = { [field: string]: Fields };

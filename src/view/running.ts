@@ -6,7 +6,9 @@ import type { Observed } from './observed.ts';
 
 /** The daemons whose version is Kubernetes' own. */
 const DAEMONS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubelet', 'kube-proxy'] as const;
-type Daemon = (typeof DAEMONS)[number] | 'etcd';
+/** Those that have versions of their own. */
+export const COMPANIONS = ['etcd', 'containerd', 'flanneld'] as const;
+type Daemon = (typeof DAEMONS)[number] | (typeof COMPANIONS)[number];
 
 /** What is fixed for the life of a cluster, or of a member of etcd, stands in these flags. */
 const FIXED_FLAGS = [
@@ -29,7 +31,7 @@ export type FixedFlag = (typeof FIXED_FLAGS)[number];
  */
 export const RUNNING_PROBE = {
   name: 'running',
-  script: scriptOf('view/running', { DAEMONS: [...new Set([...DAEMONS, ...FIXED])], FLAGS: FIXED_FLAGS.join('|'), BIN }),
+  script: scriptOf('view/running', { DAEMONS: [...DAEMONS, ...COMPANIONS], FLAGS: FIXED_FLAGS.join('|'), BIN }),
 };
 
 /** What the daemons of a host say of themselves. */
@@ -38,7 +40,7 @@ export interface Running {
   flags: Readonly<Partial<Record<FixedFlag, string>>>;
 }
 
-const VERSION = new RegExp(`^runs (${[...DAEMONS, 'etcd'].join('|')}) (\\d+\\.\\d+\\.\\d[0-9A-Za-z.+-]*)$`);
+const VERSION = new RegExp(`^runs (${[...DAEMONS, ...COMPANIONS].join('|')}) (\\d+\\.\\d+\\.\\d[0-9A-Za-z.+-]*)$`);
 const FLAG = new RegExp(`^flag (?:${FIXED.join('|')}) (${FIXED_FLAGS.join('|')})=([\\w.:/-]{1,300})$`);
 
 /** The inverse of the probe; a line of another form counts as not there. */

@@ -23,7 +23,7 @@ interface Snapshot extends Way {
   path: string;
 }
 
-const snapshots = ({ cluster, states }: Observed): Snapshot[] =>
+export const snapshots = ({ cluster, states }: Observed): Snapshot[] =>
   cluster.hosts.flatMap(({ name: host }) =>
     (states[host]?.probes[UPGRADES_PROBE.name] ?? '').split('\n').flatMap((line) => {
       const [, from, to] = /^(\d+\.\d+\.\d+)-to-(\d+\.\d+\.\d+)\.db$/.exec(line) ?? [];
@@ -48,7 +48,9 @@ export const versionsRunning = (observed: Observed): string[] =>
 export function versionBefore(observed: Observed, noted: string): string | undefined {
   const newest = versionsRunning(observed).at(-1);
   if (newest === undefined) return undefined;
-  const last = snapshots(observed).filter(({ to }) => to === newest);
+  // Its last upgrade was from here, and was put back or taken back.
+  if (snapshotOf(observed, newest) !== undefined) return newest;
+  const last = snapshots(observed).filter(({ from, to }) => to === newest && from !== to);
   if (last.some(({ from }) => semver.gt(from, newest))) return newest;
   return last[0]?.from ?? (semver.lt(noted, newest) ? noted : undefined);
 }

@@ -65,6 +65,9 @@ describe('a six-line cluster file on three fresh hosts', () => {
   test('becomes a verified cluster with one command', async () => {
     const { stderr } = await lab.ok('apply', '--yes');
     expect(stderr).toContain('slipway kubeconfig');
+    expect(await readFile(/^Report: (.*)/m.exec(stderr)![1]!, 'utf8')).toContain('Pod network and Services');
+    const dns = await lab.kubectl("-n kube-system get pods -l k8s-app=kube-dns -o jsonpath='{.items[*].spec.nodeName}'");
+    expect(new Set(dns.split(' ')).size).toBe(2);
     const nodes = await lab.kubectl(
       'get nodes -o jsonpath=\'{range .items[*]}{.metadata.name} {.status.nodeInfo.kubeletVersion}{"\\n"}{end}\'',
     );

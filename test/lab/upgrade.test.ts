@@ -17,6 +17,8 @@ function stuck(): string {
   return [
     `{ apiVersion: apps/v1, kind: Deployment, metadata: { name: held }, spec: { selector: { matchLabels: { app: held } }, template: { metadata: { labels: { app: held } }, spec: ${spec} } } }`,
     '{ apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: { name: held }, spec: { minAvailable: 1, selector: { matchLabels: { app: held } } } }',
+    `{ apiVersion: apps/v1, kind: Deployment, metadata: { name: pinned }, spec: { replicas: 2, selector: { matchLabels: { app: pinned } }, template: { metadata: { labels: { app: pinned } }, spec: ${spec.replace('nodeName: cp-1', 'nodeSelector: { kubernetes.io/hostname: cp-1 }').replace(/volumes: .*?\], /, '')} } } }`,
+    '{ apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: { name: pinned }, spec: { maxUnavailable: 1, selector: { matchLabels: { app: pinned } } } }',
     `{ apiVersion: v1, kind: Pod, metadata: { name: alone }, spec: ${spec} }`,
     `{ apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingWebhookConfiguration, metadata: { name: gate }, webhooks: [{ name: gate.example.com, failurePolicy: Fail, sideEffects: None, admissionReviewVersions: [v1], clientConfig: { service: { namespace: default, name: gate } }, namespaceSelector: { matchLabels: { gate: 'yes' } }, rules: [${rule}] }] }`,
   ].join('\n---\n');
@@ -46,6 +48,7 @@ describe('an upgrade that was killed when the control plane had had its turn', (
     await lab.kubectl(`apply ${manifest}`);
     await lab.kubectl('wait --for=condition=Ready pod/alone --timeout=60s');
     await lab.kubectl("wait --for=jsonpath='{.status.currentHealthy}'=1 pdb/held --timeout=60s");
+    await lab.kubectl("wait --for=jsonpath='{.status.disruptionsAllowed}'=1 pdb/pinned --timeout=60s");
     await lab.on('cp-1', `${LOCAL_ETCDCTL} put /registry/workloads/default/old scheduling.k8s.io/v1alpha2`);
     const ours = (): Promise<Record<string, string>> =>
       lab.everywhere('ls /opt/slipway/*; find /var/lib/slipway -type f -exec sha256sum {} +');
@@ -54,6 +57,7 @@ describe('an upgrade that was killed when the control plane had had its turn', (
     expect([exitCode, ...new Set(stderr.match(/UPGRADE_[A-Z_]+/g))]).toEqual([
       5,
       'UPGRADE_BUDGETS',
+      'UPGRADE_PINNED_PODS',
       'UPGRADE_LONE_PODS',
       'UPGRADE_WEBHOOKS',
       'UPGRADE_STORED_VERSIONS',
@@ -157,6 +161,7 @@ describe('an upgrade that was killed when the control plane had had its turn', (
     expect([await kubeletVersions(lab), await objects()]).toEqual([`v${OLD} v${OLD}`, before]);
     expect(JSON.parse(await lab.kubectl('version -o json'))).toMatchObject({ serverVersion: { gitVersion: `v${OLD}` } });
     expect(await readFile(file, 'utf8')).toContain(`version: ${OLD}`);
+    expect((await lab.ok('status')).stdout).toContain(`etcd ${componentVersions(NEW).etcd} on cp-1 is newer than`);
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
   });
 

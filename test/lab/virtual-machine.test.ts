@@ -22,15 +22,21 @@ mkdir -p /etc/NetworkManager/conf.d && printf '[main]\\ndns=none\\n[keyfile]\\nu
 export DEBIAN_FRONTEND=noninteractive
 apt-get -qq update && apt-get -qq install -y --no-install-recommends network-manager >/dev/null`;
 
+/** What kube-proxy sets by itself. The fingerprint leaves these out, since they come with a module. */
+const CONNTRACK =
+  'modprobe nf_conntrack; cd /proc/sys/net/netfilter; cat nf_conntrack_max nf_conntrack_tcp_timeout_established nf_conntrack_tcp_timeout_close_wait';
+
 /** MiB that a node of 3 GiB keeps from its pods (docs/nodes.md). */
 const RESERVED = 768;
 
 describe('a cluster with a node that is a virtual machine', () => {
   let lab: TestLab;
   let found: string;
+  let conntrack: string;
   beforeAll(async () => {
     lab = await testLab('vm', { hosts: 2, flags: ['--vm', '1'] });
     await lab.on('w-1', HOSTILE);
+    conntrack = await lab.on('w-1', CONNTRACK);
     found = await lab.on('w-1', FINGERPRINT);
   });
   afterAll(() => lab.down());
@@ -79,7 +85,9 @@ describe('a cluster with a node that is a virtual machine', () => {
   });
 
   test('gives the machine back as it was', async () => {
+    expect(await lab.on('w-1', CONNTRACK)).not.toBe(conntrack);
     await lab.ok('reset', '--confirm', lab.name);
+    expect(await lab.on('w-1', CONNTRACK)).toBe(conntrack);
     expect(difference(found, await lab.on('w-1', FINGERPRINT))).toEqual([]);
   });
 });

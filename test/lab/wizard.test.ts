@@ -1,7 +1,8 @@
-import { copyFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, mkdtemp, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
+import { execa } from 'execa';
 import { parseCluster } from '../../src/config/parse.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { requireRecord } from '../../src/lab/record.ts';
@@ -127,6 +128,28 @@ test('a host that is down is left out, and one that knows another user gets a lo
     ['w-1', 'admin'],
   ]);
   await powerOn({ name: lab.name, host: 'w-2' });
+});
+
+test('hosts that refuse the usual keys are logged in to with another one', async () => {
+  await rename(join(home, '.ssh/id_ed25519'), join(home, 'hall.key'));
+  await execa('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', join(home, '.ssh/id_ed25519')]);
+  await open();
+  await terminal.until(/Hosts:/);
+  await terminal.type(address['cp-1']!);
+  await terminal.press('Enter');
+  await answer(/Name of the cluster:/, 'Enter');
+  await acceptKeys();
+  await terminal.until(/what now\?/);
+  await pick(/Log in with another key/);
+  await terminal.until(/With which key\?/);
+  await pick(/Another file/);
+  await terminal.until(/Path of the private key:/);
+  await terminal.type('~/hall.key');
+  await terminal.press('Enter');
+  await terminal.until(/Is this the cluster that you want\?/);
+  await accept();
+  expect(await readFile(join(home, 'cluster.yaml'), 'utf8')).toMatch(/identityFile: .*hall\.key/);
+  expect((await slipwayIn(home, ['plan'], { env: { HOME: home } })).exitCode).toBe(0);
 });
 
 test('a node of another cluster is named and left out; hosts with one machine-id and a network in the way are seen', async () => {

@@ -18,7 +18,7 @@ export const resolver: PreflightCheck = {
         return [
           finding('warning', name, {
             what: othersHaveOne(context)
-              ? `${path} names no name server, though other nodes have one: CoreDNS will not run there`
+              ? `${path} names no name server, though other nodes have one: slipway apply keeps CoreDNS away from there`
               : `${path} names no name server: pods will resolve names of the cluster only`,
             hint: 'Where there is one, add a line such as nameserver 192.0.2.53.',
           }),

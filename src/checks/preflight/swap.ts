@@ -12,7 +12,7 @@ export const swap: PreflightCheck = {
         return later.map((service) =>
           finding('warning', name, {
             what: `${service} makes swap again at the next boot, and the kubelet will not start then`,
-            hint: `Run ${sh`systemctl disable ${service}`}, or remove the package zram-tools.`,
+            hint: `Run ${sh`systemctl disable ${service}`}.`,
           }),
         );
       const devices = facts.swap.map(({ device, size: bytes }) => `${device} (${size(bytes)})`);

@@ -5,6 +5,7 @@ import { lonePods } from './lone-pods.ts';
 import { members } from './members.ts';
 import type { UpgradeCheck } from './rehearsal.ts';
 import { nodes } from './nodes.ts';
+import { pinnedPods } from './pinned-pods.ts';
 import { removedApis } from './removed-apis.ts';
 import { room } from './room.ts';
 import { storedVersions } from './stored-versions.ts';
@@ -16,6 +17,7 @@ export const upgradeChecks: readonly UpgradeCheck[] = [
   nodes,
   room,
   budgets,
+  pinnedPods,
   lonePods,
   localFiles,
   webhooks,

@@ -1,7 +1,19 @@
-import { isNode } from '../../components/topology.ts';
+import type { Host } from '../../config/cluster.ts';
 import { signsElsewhere } from '../../pki/rotation.ts';
-import { endOf, IDENTITY_PROBE } from '../../view/kubelet-identity.ts';
-import { count, declared, failing, verdict, warning, type CheckContext, type VerifyFinding, type VerifyCheck } from './verify.ts';
+import type { CertificateSpec } from '../../pki/types.ts';
+import { certificatesProbe, heldIn } from '../../view/certificates.ts';
+import { asked } from './health.ts';
+import {
+  count,
+  declared,
+  failing,
+  verdict,
+  warning,
+  type CheckContext,
+  type VerifyFinding,
+  type VerifyCheck,
+  type VerifyContext,
+} from './verify.ts';
 
 /** Days left under which somebody should know. */
 const SOON = 30;
@@ -15,11 +27,12 @@ interface Ending {
   hint: string;
 }
 
+/** Of hosts it is their files that count: a renewal that was interrupted looks done in the state directory. */
 export const certificates: VerifyCheck = {
   id: 'certificates',
   title: `No certificate ends within ${SOON} days`,
   covers: () => true,
-  probe: (host) => (isNode(host) ? IDENTITY_PROBE.script : undefined),
+  probe: (host, context) => certificatesProbe(wantedOn(context, host)),
   run(context) {
     const all = endings(context);
     if (all.length === 0) return verdict([warning([], 'no certificate was issued from this state directory')], { message: '' });
@@ -50,26 +63,27 @@ export const certificates: VerifyCheck = {
   },
 };
 
+const wantedOn = (context: VerifyContext, host: Host): CertificateSpec[] =>
+  declared(context, host).flatMap(({ declaration }) => declaration.certificates ?? []);
+
 function endings(context: CheckContext): Ending[] {
-  const { inventory, cluster } = context;
+  const { inventory } = context;
   const authorities = Object.entries(inventory.authorities).map(([name, { notAfter }]) => ({
     name: `authority ${name}`,
     host: undefined,
     notAfter,
     hint: `slipway certs rotate-ca ${name}`,
   }));
-  const leaves = cluster.hosts.flatMap((host) =>
-    declared(context, host)
-      .flatMap(({ declaration }) => declaration.certificates ?? [])
-      .flatMap(({ name, authority }) => {
-        const renewed = name === 'kubelet' ? endOf(context.seen(host)) : undefined;
-        const notAfter = renewed ?? inventory.certificates[`${host.name}/${name}`]?.notAfter;
-        const hint = signsElsewhere(inventory.authorities[authority])
-          ? 'slipway certs requests writes what must be signed for it'
-          : 'slipway apply issues it anew';
-        return notAfter === undefined ? [] : [{ name, host: host.name, notAfter, hint }];
-      }),
-  );
+  const leaves = asked(context).flatMap((host) => {
+    const held = heldIn(context.seen(host)!);
+    return wantedOn(context, host).flatMap((certificate) => {
+      const { notAfter } = held(certificate);
+      const hint = signsElsewhere(inventory.authorities[certificate.authority])
+        ? 'slipway certs requests writes what must be signed for it'
+        : 'slipway apply issues it anew';
+      return notAfter === undefined ? [] : [{ name: certificate.name, host: host.name, notAfter, hint }];
+    });
+  });
   return [...authorities, ...leaves];
 }
 

@@ -130,7 +130,7 @@ export function quickVerify(context: VerifyContext, checks = verifyChecks): Answ
 /** What one look tells of the cluster: what its daemons say of themselves, and the nodes. */
 const glanced: readonly VerifyCheck[] = [
   ...[identity, hosts, units, etcd, apiServer, controllerManager, scheduler, apiEndpoint],
-  ...[kubelet, nodes, coredns],
+  ...[kubelet, nodes, flannel, kubeProxy, coredns],
 ];
 
 /** How the cluster is at this moment: nothing is waited for or tried out, and nobody is asked what the last gathering has told. */

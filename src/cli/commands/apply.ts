@@ -2,6 +2,7 @@ import { apply as applyTo } from '../../verbs/apply.ts';
 import { readSavedPlan } from '../../verbs/saved-plan.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
 import { ending } from '../result/ending.ts';
+import { reportPathOf } from '../run/log-file.ts';
 import { withSession } from '../run/session.ts';
 import type { Handler } from './command.ts';
 import { clusterIdOption, globalOptions } from './options.ts';
@@ -11,14 +12,14 @@ export const apply: Handler = async ({ args, options: given }, io) => {
   const options = globalOptions(given);
   const saved = args[0] === undefined ? undefined : await readSavedPlan(args[0]);
   const accepted = clusterIdOption(given);
-  return withSession('apply', { options, io }, async (session) => {
+  return withSession('apply', { options, io, reported: true }, async (session) => {
     const finish = await applyTo(session, { ...options, saved, accepted, confirm: confirmPlan(session, { options, io }) });
     const { file, limit } = options;
     const also = file === 'cluster.yaml' ? '' : ` -f ${file}`;
     return ending(session, { finish, options, io }, (took) =>
       finish.kind === 'unchanged'
         ? `Nothing to change: ${limit.length === 0 ? 'the cluster' : limit.join(', ')} is as the file says (${took}).`
-        : `Done in ${took}. Use it:\n  slipway kubeconfig${also} --out kubeconfig\n  export KUBECONFIG=$PWD/kubeconfig\n  kubectl get nodes`,
+        : `Done in ${took}. Use it:\n  slipway kubeconfig${also} --out kubeconfig\n  export KUBECONFIG=$PWD/kubeconfig\n  kubectl get nodes\nReport: ${reportPathOf(session.cluster.name, io)}`,
     );
   });
 };

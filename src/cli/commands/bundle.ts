@@ -9,6 +9,7 @@ import { openPackages } from '../../artifacts/packages.ts';
 import { inMegabytes } from '../../artifacts/progress-text.ts';
 import { createStore } from '../../artifacts/store.ts';
 import type { Architecture, LockedArtefact } from '../../artifacts/types.ts';
+import { SlipwayError } from '../../base/errors.ts';
 import { artefactsOf } from '../../components/declare.ts';
 import { packagesFor } from '../../components/packages.ts';
 import type { Cluster } from '../../config/cluster.ts';
@@ -114,6 +115,12 @@ async function summary(path: string, artefacts: readonly LockedArtefact[]): Prom
 }
 
 function bundlePath(cluster: Cluster, { clusterFile, given }: { clusterFile: string; given: unknown }): string {
+  if (given === 'json' || given === 'yaml')
+    throw new SlipwayError(`bundle create prints no document: its -o names the file to write`, {
+      code: 'OPTION_INVALID',
+      category: 'usage',
+      hint: `slipway bundle verify FILE -o ${given} tells what a bundle has; for a file of that name, -o ./${given}`,
+    });
   if (typeof given === 'string') return resolve(given);
   return bundlePathOf(cluster) ?? join(dirname(clusterFile), `${cluster.name}-${cluster.kubernetes.version}.bundle`);
 }

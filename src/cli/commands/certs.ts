@@ -19,7 +19,7 @@ import { columnsOf, continued } from '../writer.ts';
 import type { Handler } from './command.ts';
 import { globalOptions, wholeNumber } from './options.ts';
 
-/** Every certificate as its host has it. Exits with 2 when one of the cluster's ends soon, or is not there. */
+/** Every certificate as its host has it. Exits with 2 when one of the cluster's ends soon, or is not there; else with 4 when a host could not be read. */
 export const status: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const soon = wholeNumber(given['within'], '--within');
@@ -45,7 +45,8 @@ export const status: Handler = async ({ options: given }, io) => {
         ...data.unread.map(({ host, message }) => `${host} could not be read: ${continued(message)}`),
       ].join('\n');
     io.stdout.write(formatted(options.output, { data, text }));
-    return data.certificates.some((one) => needsRenewal(one, soon)) ? exitCodes.pending : exitCodes.ok;
+    if (data.certificates.some((one) => needsRenewal(one, soon))) return exitCodes.pending;
+    return data.unread.length > 0 ? exitCodes.unreachable : exitCodes.ok;
   });
 };
 

@@ -1,9 +1,17 @@
+import type { Io } from '../io.ts';
 import type { Handler } from './command.ts';
 import { runInit } from '../init/init.ts';
 import { wholeNumber } from './options.ts';
 
 /** The wizard; goes on with plan or apply when the person wants that. */
-export const init: Handler = async ({ args, options: given }, io) => {
+export const init: Handler = (call, io) => initThen(call, io, { output: 'text' });
+
+/** The same, with the options of that plan or apply. */
+export async function initThen(
+  { args, options: given }: Parameters<Handler>[0],
+  io: Io,
+  later: Readonly<Record<string, unknown>>,
+): Promise<number> {
   const text = (name: string): string | undefined => given[name] as string | undefined;
   const list = (name: string): readonly string[] | undefined => given[name] as readonly string[] | undefined;
   const number = (name: string, flag: string): number | undefined =>
@@ -36,11 +44,11 @@ export const init: Handler = async ({ args, options: given }, io) => {
     io,
     {
       next: async (verb, file) => {
-        const options = { file, output: 'text' };
+        const options = { ...later, file };
         return verb === 'plan'
           ? (await import('./plan.ts')).plan({ args: [], options }, io)
           : (await import('./apply.ts')).apply({ args: [], options }, io);
       },
     },
   );
-};
+}

@@ -1,14 +1,13 @@
-import { writeFile } from 'node:fs/promises';
 import { extname, join } from 'node:path';
-import { redact } from '../../base/secrets.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { plainRenderer } from '../render/plain.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import type { Document } from '../result/documents.ts';
 import { asDocument, formatted } from '../result/formatted.ts';
 import { entriesOf, logDirectory, runLogs, type Entry } from '../run/log-file.ts';
+import { writeReport } from '../run/report.ts';
 import { seconds, table } from '../style.ts';
-import { columnsOf, continued, escaped } from '../writer.ts';
+import { columnsOf, continued } from '../writer.ts';
 import type { Handler } from './command.ts';
 import { refuseUnwritable } from './options.ts';
 
@@ -45,7 +44,7 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
     });
   }
   const entries = await entriesOf(join(directory, file));
-  if (report !== undefined) await writeFile(report, escaped(redact((await import('../result/run-html.ts')).runPage(entries))));
+  if (report !== undefined) await writeReport(report, entries);
   if (output !== 'text')
     io.stdout.write(
       asDocument(output, { apiVersion: 'slipway.dev/v1', kind: 'RunLog', file: join(directory, file), entries } satisfies Document),

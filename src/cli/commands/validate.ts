@@ -1,6 +1,7 @@
 import { componentVersions } from '../../artifacts/catalogue.ts';
-import type { Where } from '../../base/errors.ts';
+import { gatherErrors, SlipwayErrors, type Where } from '../../base/errors.ts';
 import { loadCluster } from '../../config/load.ts';
+import type { LoadedCluster } from '../../config/parse.ts';
 import type { Warning } from '../../config/problem.ts';
 import type { FlagsQuestion } from '../../verbs/check-flags.ts';
 import type { Handler } from './command.ts';
@@ -13,8 +14,7 @@ import { formatted } from '../result/formatted.ts';
 export const validate: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const { cluster, warnings, locate } = await loadCluster(options.file);
-  componentVersions(cluster.kubernetes.version);
-  await readManifests({ cluster, locate });
+  await refuseWhatIsNamed({ cluster, locate }, options.file);
   const all = [...warnings, ...(await uncheckedFlags({ cluster, locate, file: options.file }, io))];
   const roles = (role: string): number => cluster.hosts.filter((host) => host.roles.includes(role as 'worker')).length;
   io.stdout.write(
@@ -29,6 +29,17 @@ export const validate: Handler = async ({ options: given }, io) => {
   );
   return exitCodes.ok;
 };
+
+/** Throws all that is wrong with the version and the manifests that a file names. */
+async function refuseWhatIsNamed(loaded: Pick<LoadedCluster, 'cluster' | 'locate'>, file: string): Promise<void> {
+  const where = loaded.locate(['spec', 'kubernetes', 'version'], false);
+  const version = async (): Promise<unknown> => componentVersions(loaded.cluster.kubernetes.version, where);
+  const found = await Promise.allSettled([version(), readManifests(loaded)]);
+  const errors = found
+    .flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))
+    .flatMap((error): readonly unknown[] => (error instanceof SlipwayErrors ? error.errors : [error]));
+  if (errors.length > 0) throw gatherErrors(errors, `${file} has ${errors.length} problems`);
+}
 
 /** Most files set no flags: then nothing of this is loaded, which is half of what the command takes. */
 async function uncheckedFlags(question: Omit<FlagsQuestion, 'store'>, { env }: Io): Promise<Warning[]> {

@@ -74,9 +74,9 @@ export interface ClusterNetworks {
   serviceCidr: string;
 }
 
-/** Pod and service networks that overlap nothing that the hosts have a route to, with room for twice the hosts; the defaults when they fit. */
-export function chooseNetworks(all: readonly Facts[], hosts: number): ClusterNetworks {
-  const taken = [
+/** The networks that hosts are in, or have a route to. */
+function takenBy(all: readonly Facts[]): string[] {
+  return [
     ...all.flatMap((facts) => networksOf(facts).map(({ cidr }) => cidr)),
     // What an earlier cluster left behind goes with it.
     ...all.flatMap(({ routes }) =>
@@ -85,6 +85,18 @@ export function chooseNetworks(all: readonly Facts[], hosts: number): ClusterNet
         .map(({ destination }) => (isIPv4(destination) ? `${destination}/32` : destination)),
     ),
   ].filter((cidr) => (parseNetwork(cidr)?.prefix ?? 0) > 0);
+}
+
+/** What speaks for a network of pods or Services, or against it. */
+export function whyNetwork(cidr: string, all: readonly Facts[]): string {
+  if (all.length === 0) return 'No host was looked at.';
+  const other = takenBy(all).find((taken) => overlaps(cidr, taken));
+  return other === undefined ? 'No host has a route into it.' : `It overlaps ${other}, to which a host has a route.`;
+}
+
+/** Pod and service networks that overlap nothing that the hosts have a route to, with room for twice the hosts; the defaults when they fit. */
+export function chooseNetworks(all: readonly Facts[], hosts: number): ClusterNetworks {
+  const taken = takenBy(all);
   const isFree = (cidr: string): boolean => !taken.some((other) => overlaps(cidr, other));
   const roomy = (cidr: string): boolean => 2 ** (24 - parseNetwork(cidr)!.prefix) >= hosts * 2;
   const podCidr = [...POD_NETWORKS, ...LARGE_POD_NETWORKS].find((cidr) => roomy(cidr) && isFree(cidr)) ?? POD_NETWORKS[0]!;

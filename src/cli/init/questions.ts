@@ -8,7 +8,7 @@ import type { Facts } from '../../facts/facts.ts';
 import { back, type Back, type Person } from '../ask/person.ts';
 import { completePath, keyComplaint, privateKeys, readHosts } from './files.ts';
 import { hostsOfLines, hostText, keyOf, type HostEntry } from './hosts-input.ts';
-import { chooseNetworks, nodeNetworks, proposeNodeNetwork, whyNodeNetwork } from './networks.ts';
+import { chooseNetworks, nodeNetworks, proposeNodeNetwork, whyNetwork, whyNodeNetwork } from './networks.ts';
 import { hostsFromFlags, type InitOptions } from './options.ts';
 import { possibleCounts, proposeControlPlanes, proposeRoles, whyCount, whyShared } from './roles.ts';
 import { hostsOfText } from './hosts-of-text.ts';
@@ -171,7 +171,7 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     propose: ({ answers, facts }) => chooseNetworks([...facts.values()], answers.hosts.length).podCidr,
     ask: (person, now) => askNetwork(person, { message: 'Network for pods:', now }),
     shown: (cidr) => cidr,
-    why: () => 'No host has a route into it.',
+    why: (cidr, { facts }) => whyNetwork(cidr, [...facts.values()]),
   },
   serviceCidr: {
     title: 'Service network',
@@ -180,7 +180,7 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     holds: (cidr, { answers }) => !overlaps(cidr, answers.podCidr),
     ask: (person, now, { answers }) => askNetwork(person, { message: 'Network for services:', now, beside: answers.podCidr }),
     shown: (cidr) => cidr,
-    why: () => 'No host has a route into it.',
+    why: (cidr, { facts }) => whyNetwork(cidr, [...facts.values()]),
   },
   flannel: {
     title: 'Between nodes',

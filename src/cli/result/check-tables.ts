@@ -2,6 +2,7 @@ import { checkCode } from '../../checks/check.ts';
 import { preflightChecks } from '../../checks/preflight/index.ts';
 import { upgradeChecks } from '../../checks/upgrade/index.ts';
 import { verifyChecks } from '../../checks/verify/index.ts';
+import { codeCell } from './error-code.ts';
 
 /** The tables of docs/errors.md that follow from the checks, by name. */
 export function checkTables(): Record<'preflight' | 'upgrade' | 'verify', string> {
@@ -13,5 +14,7 @@ export function checkTables(): Record<'preflight' | 'upgrade' | 'verify', string
 }
 
 function table(stage: Parameters<typeof checkCode>[0], checks: readonly { id: string; title: string }[]): string {
-  return ['| code | check |', '|---|---|', ...checks.map(({ id, title }) => `| \`${checkCode(stage, id)}\` | ${title} |`), ''].join('\n');
+  return ['| code | check |', '|---|---|', ...checks.map(({ id, title }) => `| ${codeCell(checkCode(stage, id))} | ${title} |`), ''].join(
+    '\n',
+  );
 }

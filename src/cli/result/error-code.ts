@@ -5,10 +5,16 @@ import type { Document } from './documents.ts';
 
 export type CodeHelp = Extract<Document, { kind: 'ErrorCode' }>;
 
+/** The first cell of a code's row in docs/errors.md: the code is its anchor. */
+export const codeCell = (code: string): string => `<a id="${code}"></a>\`${code}\``;
+
+/** The other cells of those rows, by code. */
+export const rowsIn = (page: string): Map<string, string[]> =>
+  new Map([...page.matchAll(/^\| <a id="([A-Z_]+)"><\/a>`\1` \| (.*) \|$/gm)].map(([, code, cells]) => [code!, cells!.split(' | ')]));
+
 /** What docs/errors.md says of a code. Throws ERROR_UNKNOWN (usage). */
 export function explainCode(code: string): CodeHelp {
-  const page = packageText('docs/errors.md');
-  const rows = new Map([...page.matchAll(/^\| `([A-Z_]+)` \| (.*) \|$/gm)].map(([, name, cells]) => [name!, cells!.split(' | ')]));
+  const rows = rowsIn(packageText('docs/errors.md'));
   const row = rows.get(code);
   if (row === undefined) {
     const guess = didYouMean(code, [...rows.keys()]);

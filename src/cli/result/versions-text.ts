@@ -1,9 +1,14 @@
+import semver from 'semver';
+import { componentVersions, kubernetesVersions, versionOf } from '../../artifacts/catalogue.ts';
+import { groupBy } from '../../base/group.ts';
+import { several } from '../../base/words.ts';
 import type { ClusterStatus } from '../../verbs/status.ts';
+import { COMPANIONS } from '../../view/running.ts';
 import { table } from '../style.ts';
 
 const DAEMONS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubelet', 'kube-proxy'] as const;
 
-/** Where a cluster is between two versions, what runs on each host and both ways out of it; else until when its version is supported, and what comes next. */
+/** Where a cluster is between two versions, what runs on each host and both ways out of it; else until when its version is supported, what does not go with it, and what comes next. */
 export function versionsText(
   { hosts, versions: { running, next, back, supportEnds }, time }: Pick<ClusterStatus, 'hosts' | 'versions' | 'time'>,
   columns = Infinity,
@@ -28,5 +33,20 @@ export function versionsText(
     supportEnds === undefined
       ? []
       : [`Kubernetes ${minor} ${supportEnds < time ? 'has had no fixes since' : 'gets fixes until'} ${supportEnds}.`];
-  return [...support, ...(next === undefined ? [] : [`  next: slipway upgrade --to ${next}`])];
+  return [...unusual(hosts, newest), ...support, ...(next === undefined ? [] : [`  next: slipway upgrade --to ${next}`])];
+}
+
+/** What runs at another version than the catalogue has for this one of Kubernetes: after a rollback, or with a newer Slipway. */
+function unusual(hosts: ClusterStatus['hosts'], kubernetes: string): string[] {
+  if (!kubernetesVersions.includes(kubernetes)) return [];
+  return COMPANIONS.flatMap((daemon) => {
+    const usual = versionOf(daemon, componentVersions(kubernetes));
+    const others = hosts.filter(({ versions }) => semver.valid(versions[daemon]) !== null && versions[daemon] !== usual);
+    return [...groupBy(others, ({ versions }) => versions[daemon]!)].map(([version, some]) => {
+      const what = `${daemon} ${version} on ${several(some.map(({ name }) => name))}`;
+      return semver.gt(version, usual)
+        ? `${what} is newer than the ${usual} that goes with Kubernetes ${kubernetes}.`
+        : `${what} is older than the ${usual} that goes with Kubernetes ${kubernetes}: slipway apply brings that.`;
+    });
+  });
 }

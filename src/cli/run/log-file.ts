@@ -25,6 +25,9 @@ export function logDirectory({ env }: Pick<Io, 'env'>): string {
   return join(xdg && isAbsolute(xdg) ? xdg : join(homedir(), '.local', 'state'), 'slipway', 'logs');
 }
 
+/** The page of the last apply that has changed a cluster of this name. */
+export const reportPathOf = (cluster: string, io: Pick<Io, 'env'>): string => join(dirname(logDirectory(io)), 'reports', `${cluster}.html`);
+
 /** The files in it, the last run last. Rejects when there never was one. */
 export const runLogs = async (io: Pick<Io, 'env'>): Promise<string[]> =>
   (await readdir(logDirectory(io))).filter((file) => file.endsWith('.ndjson')).sort();

@@ -13,13 +13,16 @@ import type { Io } from '../io.ts';
 import { createRenderer } from '../render/create.ts';
 import { eventOutlets } from './events.ts';
 import { stopOnInterrupt } from './interrupt.ts';
-import { openLogFile, type LogFile, type Opened } from './log-file.ts';
+import { openLogFile, reportPathOf, type LogFile, type Opened } from './log-file.ts';
+import { keepReport } from './report.ts';
 
 export interface SessionOptions {
   options: GlobalOptions;
   io: Io;
   /** The cluster as its file is going to say, where the verb changes it. Default: as it says. */
   loaded?: LoadedCluster;
+  /** A page of the run is kept, however it ends. */
+  reported?: boolean;
 }
 
 /** One verb at a terminal: its cluster, opened, and the display. */
@@ -35,7 +38,7 @@ export interface CommandSession extends OpenCluster {
 /** Opens a cluster for one verb, shows and records what happens, and closes everything again. Errors of the work tell where the log is. */
 export async function withSession<T>(
   verb: string,
-  { options, io, loaded: given }: SessionOptions,
+  { options, io, loaded: given, reported = false }: SessionOptions,
   work: (session: CommandSession) => Promise<T>,
 ): Promise<T> {
   const loaded = given ?? (await loadCluster(options.file));
@@ -66,6 +69,7 @@ export async function withSession<T>(
     interrupt.end();
     await outlets.close();
     await log.close();
+    if (reported) await keepReport(reportPathOf(loaded.cluster.name, io), log.path);
   }
 }
 

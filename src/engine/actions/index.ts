@@ -43,6 +43,6 @@ export function functionsFor(actions: readonly Action[]): Shell[] {
   return [...new Set(actions.flatMap(({ kind }) => kinds[kind].functions ?? []))].map((functions) => functions());
 }
 
-export function shellFor(action: Action, bytes: readonly Buffer[]): string {
+export function shellFor(action: Action, bytes: readonly Buffer[]): Shell {
   return (kinds[action.kind] as Kind<Action>).shell(action, bytes);
 }

@@ -3,8 +3,11 @@ import { atLeast, OLD, PROXIES, type OsFamily } from './os.ts';
 
 const rebuilds = ['rhel', 'rocky', 'almalinux', 'centos', 'ol'];
 
-/** A dnf waits for another one by itself. Packages of this family follow the system's presets: nothing of ours is started or enabled. */
-const dnf = 'dnf -y -q --setopt=install_weak_deps=False';
+/**
+ * A dnf waits for another one by itself. Packages of this family follow the system's presets: nothing of ours is started or enabled. A source that is
+ * broken may have nothing that is needed here.
+ */
+const dnf = "dnf -y -q --setopt=install_weak_deps=False '--setopt=*.skip_if_unavailable=True'";
 
 export const rhel: OsFamily = {
   family: 'rhel',

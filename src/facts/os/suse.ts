@@ -4,6 +4,9 @@ import { atLeast, OLD, PROXIES, type OsFamily } from './os.ts';
 /** Presets decide about services here too. The lock is waited for by ZYPP_LOCK_TIMEOUT, in seconds. */
 const zypper = 'ZYPP_LOCK_TIMEOUT=300 zypper --non-interactive --quiet';
 
+/** ZYPPER_EXIT_INF_REPOS_SKIPPED of zypper(8): a source that is broken may have nothing that is needed here. */
+const SOURCE_SKIPPED = 106;
+
 export const suse: OsFamily = {
   family: 'suse',
   packageManager: 'zypper',
@@ -39,7 +42,10 @@ export const suse: OsFamily = {
 exec </dev/null
 ${PROXIES}
 rpm -q ${sh`${packages}`} >/dev/null 2>&1 && exit 0
-${refresh ? `${zypper} refresh && ` : ''}${zypper} install --no-recommends ${sh`${packages}`}${refresh ? '' : ` || { ${zypper} refresh && ${zypper} install --no-recommends ${sh`${packages}`}; }`}
+f_install() { ${zypper} install --no-recommends ${sh`${packages}`} || { [ $? = ${SOURCE_SKIPPED} ] && rpm -q ${sh`${packages}`}; }; }
+${refresh ? '' : 'f_install && exit 0'}
+${zypper} refresh || :
+f_install
 )`,
 
   removeCommand: (packages) => `(

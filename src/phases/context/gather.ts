@@ -23,7 +23,7 @@ import { ENDPOINT_PROBE } from '../api-endpoint.ts';
 import type { Context } from './context.ts';
 import { CNI_PLUGINS } from '../../components/containerd.ts';
 import { ownedRoots } from '../steps/install.ts';
-import { identityFiles } from './identity.ts';
+import { identityFiles, STAGES_PROBE } from './identity.ts';
 import { OBJECTS_PROBE } from '../../view/objects.ts';
 import { FLANNEL_STORE_PROBE } from '../flannel-store.ts';
 import { IDENTITY_PROBE } from '../../view/kubelet-identity.ts';
@@ -325,6 +325,7 @@ const inspectRequest: InspectRequest = {
     RUNNING_PROBE,
     UPGRADES_PROBE,
     IDENTITY_PROBE,
+    STAGES_PROBE,
     BACKUP_PROBE,
     CERTIFICATES_PROBE,
   ),

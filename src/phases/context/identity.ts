@@ -1,7 +1,10 @@
+import { isServer } from '../../components/topology.ts';
+import type { Host } from '../../config/cluster.ts';
 import { VAR } from '../../engine/state.ts';
-import type { Desired } from '../../engine/step.ts';
+import { stepId, type Desired } from '../../engine/step.ts';
 import type { ClusterTraces } from '../../facts/facts.ts';
-import { plannedHosts, type Context } from './context.ts';
+import { stagesTaken } from '../../pki/rotation.ts';
+import { plannedHosts, stateOf, type Context } from './context.ts';
 import { identityStep, sharedStep } from '../steps/step-ids.ts';
 
 /** Where a host keeps the id of its cluster. */
@@ -62,5 +65,28 @@ export function recordIdentity(context: Context): Desired[] {
   }));
 }
 
+/** Where control planes and members of etcd keep how far the keys that they have were rotated: the id is the same before and after. */
+const STAGES_FILE = `${VAR}/rotations`;
+
+export const STAGES_PROBE = { name: 'rotations', script: `[ ! -e ${STAGES_FILE} ] || cat ${STAGES_FILE}` };
+
+/** As `stagesTaken` of the state directory that a host has its keys from. */
+export const stagesOn = (context: Context, host: Host): number =>
+  isServer(host) ? Number(/^\d{1,9}/.exec(stateOf(context, host).probes[STAGES_PROBE.name] ?? '')?.[0] ?? 0) : 0;
+
+/** Tells them before they get the keys, and when the state directory has those for certain. */
+export function recordRotations(context: Context): Desired[] {
+  const stages = stagesTaken(context.inventory) + (context.rotating?.size ?? 0);
+  return plannedHosts(context)
+    .filter((host) => isServer(host) && (stages > 0 || stagesOn(context, host) > 0))
+    .map(({ name }) => ({
+      id: stepId(name, 'prepare-host', 'rotations'),
+      host: name,
+      summary: `record how far its keys are rotated in ${STAGES_FILE}`,
+      action: { kind: 'file', path: STAGES_FILE, mode: '0644', owner: 'root:root', content: { text: `${stages}\n` } },
+      after: [sharedStep],
+    }));
+}
+
 /** What gathering looks at. */
-export const identityFiles: readonly string[] = [ID_FILE];
+export const identityFiles: readonly string[] = [ID_FILE, STAGES_FILE];

@@ -19,15 +19,16 @@ export const oldest = (observed: Observed, daemon: Parameters<typeof versionsOf>
     .toSorted(semver.compare)[0];
 
 /**
- * The oldest version of an API server. Who joins a worker reads only one of them: of the others the kubelet beside them is known, which gets a new version after
+ * The version of a host's API server. Who joins a worker reads only one of them: of the others the kubelet beside them is known, which gets a new version after
  * all API servers.
  */
-function oldestServer(observed: Observed): string | undefined {
-  const nodes = registeredNodes(observed);
-  return controlPlanes(observed.cluster)
-    .flatMap(({ name }) => runningOn(observed, name).versions['kube-apiserver'] ?? nodes?.get(name)?.version?.slice(1) ?? [])
+export const serverVersion = (observed: Observed, { name }: Host): string | undefined =>
+  runningOn(observed, name).versions['kube-apiserver'] ?? registeredNodes(observed)?.get(name)?.version?.slice(1);
+
+const oldestServer = (observed: Observed): string | undefined =>
+  controlPlanes(observed.cluster)
+    .flatMap((host) => serverVersion(observed, host) ?? [])
     .toSorted(semver.compare)[0];
-}
 
 /**
  * Where hosts get what the cluster is to have: only etcd is never taken back, whatever goes with that version of Kubernetes. An older one does not start with

@@ -35,6 +35,8 @@ export const revivedStep = (host: Named, part: 'servers' | 'node'): StepId => st
 export const reloadStep = (host: Named): StepId => stepId(host.name, 'api-endpoint', 'reload');
 /** The host's firewall lets in whom it is to let in. */
 export const admissionStep = (host: Named): StepId => stepId(host.name, 'forwarding', 'admission');
+/** The kubelet of a new node is up, and registers it. */
+export const kubeletUpStep = (host: Named): StepId => stepId(host.name, 'kubelet', 'up');
 /** All units of the host are up. */
 export const readyStep = (host: Named): StepId => stepId(host.name, 'ready', 'units');
 

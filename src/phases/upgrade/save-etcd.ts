@@ -1,22 +1,23 @@
+import semver from 'semver';
 import { sh } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
+import { versionsOn } from '../../components/declare.ts';
 import { etcd, SNAPSHOT_SCRIPT } from '../../components/etcd.ts';
 import { serverComponents } from '../../components/index.ts';
 import { isEtcdMember } from '../../components/topology.ts';
+import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import type { Desired } from '../../engine/step.ts';
 import { oldest } from '../context/versions.ts';
-import { snapshotName, SNAPSHOTS, versionBefore, versionsRunning } from '../../view/upgrades.ts';
+import { runningOn } from '../../view/running.ts';
+import { snapshotName, snapshots, SNAPSHOTS, versionBefore, versionsRunning } from '../../view/upgrades.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
 import { artefactNames } from '../deliver-artifacts.ts';
 import { neededForTurn } from '../rollout/node-gate.ts';
 import { isLoaded } from '../rollout/turn.ts';
 import { deliveryStep, savedStep, unitStep } from '../steps/step-ids.ts';
 
-/** Older ones make room. */
-const KEPT = 2;
-
-/** The last thing that an upgrade does before it changes what serves: everybody has all bytes, and there is something to go back to. */
+/** The last thing that is done before what serves gets another version of Kubernetes or etcd: everybody has all bytes, and there is something to go back to. */
 export const saveEtcd: Phase<Context> = {
   id: 'save-etcd',
   title: 'Save what etcd has',
@@ -24,15 +25,16 @@ export const saveEtcd: Phase<Context> = {
   plan(context): Desired[] {
     const planned = plannedHosts(context);
     const host = planned.find((each) => isEtcdMember(each) && isLoaded(context, each, `${etcd.name}.service`));
-    if (host === undefined) return [];
+    if (host === undefined || (context.upgrading === undefined && !planned.some((each) => getsOtherEtcd(context, each)))) return [];
     const to = context.versions.kubernetes;
-    const from = versionLeft(context) ?? to;
+    const running = versionsRunning(context);
+    const from = running.every((version) => version === to) ? to : context.upgrading?.back ? running.at(-1)! : (versionLeft(context) ?? to);
     const file = `${SNAPSHOTS}/${snapshotName({ from, to })}`;
     // An upgrade that goes on would save what has happened since it began.
-    const keeps = versionsRunning(context).includes(to) ? sh`[ ! -s ${file} ] || exit 0\n` : '';
+    const keeps = from !== to && running.includes(to) ? sh`[ ! -s ${file} ] || exit 0\n` : '';
     const save =
       context.render(SNAPSHOT_SCRIPT.template, SNAPSHOT_SCRIPT.data) +
-      scriptOf('phases/keep-snapshot', { DIRECTORY: SNAPSHOTS, FILE: file, KEPT });
+      scriptOf('phases/keep-snapshot', { DIRECTORY: SNAPSHOTS, FILE: file, OUTDATED: outdatedBy(file, context, host) });
     return [
       {
         id: savedStep(host),
@@ -53,6 +55,21 @@ export const saveEtcd: Phase<Context> = {
     ];
   },
 };
+
+function getsOtherEtcd(context: Context, host: Host): boolean {
+  const runs = runningOn(context, host.name).versions.etcd;
+  return isEtcdMember(host) && runs !== undefined && runs !== versionsOn(context, host).etcd;
+}
+
+/** The snapshots of a host that make room for a new one: all but that of its last upgrade, which a way back may want. */
+function outdatedBy(file: string, context: Context, { name }: Host): string[] {
+  const others = snapshots(context).filter(({ host, path }) => host === name && path !== file);
+  const last = others
+    .filter(({ from, to }) => semver.gt(to, from))
+    .toSorted((a, b) => semver.compare(a.to, b.to))
+    .at(-1);
+  return others.filter((snapshot) => snapshot !== last).map(({ path }) => path);
+}
 
 /** The version that an upgrade comes from, also where all API servers had their turn before it was stopped. */
 export function versionLeft(context: Context): string | undefined {

@@ -1,9 +1,10 @@
 import { SlipwayError } from '../../base/errors.ts';
 import { list, several } from '../../base/words.ts';
 import { declarations } from '../../components/declare.ts';
+import { stagesTaken } from '../../pki/rotation.ts';
 import type { Authority } from '../../pki/types.ts';
 import { plannedHosts, stateOf, type Context } from '../../phases/context/context.ts';
-import { clusterWords, identityOf, isSameCluster, ownIdentity } from '../../phases/context/identity.ts';
+import { clusterWords, identityOf, isSameCluster, ownIdentity, stagesOn } from '../../phases/context/identity.ts';
 
 export interface IdentityOptions {
   /** The state directory that the keys come from. */
@@ -12,11 +13,14 @@ export interface IdentityOptions {
   accepted?: string | undefined;
   /** The verb only takes hosts apart: it needs no keys, and looks at the hosts alone that it changes. */
   undoing?: boolean;
+  /** The verb gives the cluster the data of a backup, and with them the keys of that time. */
+  restoring?: boolean;
 }
 
 /**
  * Why nothing may be done to these hosts with these keys; undefined: they belong together. CLUSTER_STATE_MISSING: hosts carry a cluster, and the
- * state directory has no keys; CLUSTER_FOREIGN: hosts carry another cluster; CLUSTER_STATE_INCOMPLETE: an authority is missing that hosts trust.
+ * state directory has no keys; CLUSTER_FOREIGN: hosts carry another cluster; CLUSTER_STATE_INCOMPLETE: an authority is missing that hosts trust;
+ * CLUSTER_STATE_OUTDATED: hosts have keys of a rotation that the state directory knows nothing of.
  */
 export function identityProblem(context: Context, options: IdentityOptions): SlipwayError | undefined {
   const { cluster, facts } = context;
@@ -35,13 +39,17 @@ export function identityProblem(context: Context, options: IdentityOptions): Sli
     const of = [...new Set(refused.map(({ traces }) => clusterWords(traces)))];
     return own.id === undefined ? missing(hosts, of, options) : foreign(hosts, of, { own: own.id, ...options });
   }
-  const lacking = options.undoing
-    ? []
-    : lackedAuthorities(
-        context,
-        carrying.map(({ host }) => host),
-      );
-  return lacking.length === 0 ? undefined : incomplete(lacking, options);
+  if (options.undoing) return undefined;
+  const lacking = lackedAuthorities(
+    context,
+    carrying.map(({ host }) => host),
+  );
+  if (lacking.length > 0) return incomplete(lacking, options);
+  const ahead = cluster.hosts
+    .filter((host) => !strangers.some((stranger) => stranger.host === host.name))
+    .filter((host) => stagesOn(context, host) > stagesTaken(context.inventory))
+    .map(({ name }) => name);
+  return ahead.length === 0 || options.restoring ? undefined : outdated(ahead, options);
 }
 
 const where = (hosts: readonly string[]): { host?: string } => (hosts.length === 1 ? { host: hosts[0]! } : {});
@@ -72,6 +80,14 @@ function foreign(hosts: readonly string[], of: readonly string[], { own, directo
     },
   );
 }
+
+const outdated = (hosts: readonly string[], { directory }: IdentityOptions): SlipwayError =>
+  new SlipwayError(`${several(hosts)} ${hosts.length === 1 ? 'has' : 'have'} newer authorities or keys than ${directory}`, {
+    code: 'CLUSTER_STATE_OUTDATED',
+    category: 'refused',
+    where: { ...where(hosts), file: directory },
+    hint: 'they were rotated with another copy of the state directory, and the old ones would make Secrets unreadable: bring that copy here, by slipway state pull where one was left on the hosts',
+  });
 
 interface Lacking {
   authority: Authority;

@@ -2,7 +2,9 @@ import semver from 'semver';
 import { componentVersions, kubernetesVersions } from '../../artifacts/catalogue.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { several } from '../../base/words.ts';
+import { controlPlanes } from '../../components/topology.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
+import { serverVersion } from '../../phases/context/versions.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { versionsOf } from '../../view/running.ts';
 import { SNAPSHOTS, versionBefore, versionsRunning } from '../../view/upgrades.ts';
@@ -50,7 +52,7 @@ const refusal = (code: string, message: string, hint: string): SlipwayError =>
 /**
  * Refuses to take a cluster to a version to which it cannot go in one step. What runs is believed, also where an upgrade was stopped in the middle.
  *
- * @throws SlipwayError NOTHING_TO_UPGRADE, VERSION_OLDER, MINOR_SKIPPED, NODE_TOO_OLD (refused).
+ * @throws SlipwayError NOTHING_TO_UPGRADE, VERSION_OLDER, MINOR_SKIPPED, SERVER_LEFT_OUT, NODE_TOO_OLD (refused).
  */
 export function refuseUnsafeVersions(context: Context): void {
   const wanted = context.versions.kubernetes;
@@ -79,6 +81,15 @@ export function refuseUnsafeVersions(context: Context): void {
       `one minor after the other: ${ladder(oldest.version, wanted)
         .map((version) => `slipway upgrade --to ${version}`)
         .join(', then ')}`,
+    );
+  const behind = controlPlanes(context.cluster)
+    .filter((host) => !plannedHosts(context).includes(host) && semver.minor(serverVersion(context, host) ?? wanted) < semver.minor(wanted))
+    .map(({ name }) => name);
+  if (behind.length > 0)
+    return refuse(
+      'SERVER_LEFT_OUT',
+      `${several(behind)} would keep an API server that is older than kubelets of ${wanted}`,
+      'a kubelet may never be newer than any API server: run it when all control planes can be reached, or take out what is gone (slipway remove --dead)',
     );
   const old = [...(registeredNodes(context)?.values() ?? [])].filter(
     ({ version }) => version !== undefined && semver.minor(wanted) - semver.minor(version) > NODE_SKEW,

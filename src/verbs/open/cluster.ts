@@ -49,7 +49,7 @@ export interface OpenCluster extends Pick<LoadedCluster, 'cluster' | 'locate'> {
 /** Whom a verb reads besides the hosts of its limit, and whom it goes on without. */
 export interface Whom extends Pick<GatherOptions, 'reach' | 'without'> {
   /** Which hosts of another cluster pass nevertheless. */
-  strangers?: Pick<IdentityOptions, 'accepted' | 'undoing'>;
+  strangers?: Pick<IdentityOptions, 'accepted' | 'undoing' | 'restoring'>;
 }
 
 export interface OpenOptions extends Pick<OpenCluster, 'file' | 'emit' | 'stop'>, Pick<FleetOptions, 'prompts' | 'log'> {

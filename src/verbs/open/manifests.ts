@@ -1,6 +1,6 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { SlipwayError, messageOf, type Where } from '../../base/errors.ts';
+import { gatherErrors, SlipwayError, messageOf, type Where } from '../../base/errors.ts';
 import { parseManifests, type ManifestFile, type Manifests } from '../../config/manifests.ts';
 import type { LoadedCluster } from '../../config/parse.ts';
 
@@ -9,16 +9,20 @@ import type { LoadedCluster } from '../../config/parse.ts';
  * MANIFEST_UNREADABLE or MANIFEST_INVALID (usage).
  */
 export async function readManifests({ cluster, locate }: Pick<LoadedCluster, 'cluster' | 'locate'>): Promise<Manifests> {
-  const files: ManifestFile[] = [];
-  for (const [index, path] of cluster.addons.manifests.entries()) {
-    const where = locate(['spec', 'addons', 'manifests', index], false);
-    for (const file of await filesAt(path, where)) {
-      // A file that is named and lies in a directory that is named too is one file.
-      if (!files.some((other) => other.path === file))
+  const named = await Promise.allSettled(
+    cluster.addons.manifests.map(async (path, index): Promise<ManifestFile[]> => {
+      const where = locate(['spec', 'addons', 'manifests', index], false);
+      const files: ManifestFile[] = [];
+      for (const file of await filesAt(path, where))
         files.push({ path: file, text: await reading(file, where, () => readFile(file, 'utf8')) });
-    }
-  }
-  return parseManifests(files);
+      return files;
+    }),
+  );
+  const unread = named.flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []));
+  if (unread.length > 0) throw gatherErrors(unread, `${unread.length} manifests cannot be read`);
+  const files = named.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+  // A file that is named and lies in a directory that is named too is one file.
+  return parseManifests([...new Map(files.map((file) => [file.path, file])).values()]);
 }
 
 async function filesAt(path: string, where: Where): Promise<string[]> {

@@ -68,7 +68,10 @@ cat /proc/swaps
 f_section boot
 # Ours is among them: who comes behind it is told by the reader.
 grep -sHnE '^[[:space:]]*-?[a-z]+[./]' /etc/sysctl.d/zz*.conf /run/sysctl.d/zz*.conf /usr/local/lib/sysctl.d/zz*.conf /usr/lib/sysctl.d/zz*.conf
-for f_p in /etc/systemd/system/*.wants/zramswap.service; do [ -e "$f_p" ] && f_say swap zramswap.service; done
+# These call swapon themselves.
+for f_u in zramswap zram-config armbian-zram-config dphys-swapfile; do
+  for f_p in /etc/systemd/system/*.wants/$f_u.service; do [ -e "$f_p" ] && f_say swap $f_u.service; done
+done
 [ -e /run/cloud-init/status.json ] && [ ! -e /run/cloud-init/result.json ] && echo cloud-init
 f_section cgroups
 [ -e /sys/fs/cgroup/cgroup.controllers ] || cat /proc/cgroups

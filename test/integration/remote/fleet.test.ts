@@ -152,7 +152,7 @@ describe('a fleet', () => {
     const proxy = await startTcpProxy(server.port);
     proxies.push(proxy);
     proxy.blackHole();
-    fleet = createFleet([server.target({ name: 'one', port: proxy.port, hostKeys: 'off', connectTimeoutMs: 200 })]);
+    fleet = createFleet([server.target({ name: 'one', port: proxy.port, hostKeys: 'off', connectTimeoutMs: 2000 })]);
     expect(await codeOf(fleet.runner('one'))).toBe('REMOTE_UNREACHABLE');
     proxy.heal();
     expect((await (await fleet.runner('one')).run('echo hi')).stdout).toBe('hi\n');

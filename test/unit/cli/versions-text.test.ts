@@ -2,6 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { versionsText } from '../../../src/cli/result/versions-text.ts';
 import { everythingOf } from '../../../src/verbs/status.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
+import { RUNNING_PROBE } from '../../../src/view/running.ts';
 import { going, stoppedHalfway } from '../phases/going.ts';
 
 const told = (context: Context): string => versionsText(everythingOf({ context, states: context.states, stamps: {} })).join('\n');
@@ -11,6 +12,13 @@ describe('status tells of versions', () => {
   test('until when they are supported, and which comes next', () => {
     expect(told(at('1.36.3'))).toBe('Kubernetes 1.36 gets fixes until 2027-06-28.\n  next: slipway upgrade --to 1.37.2');
     expect(told({ ...at('1.34.4'), now: Date.UTC(2026, 11, 18) })).toContain('1.34 has had no fixes since 2026-10-27');
+  });
+
+  test('what is newer than goes with them', () => {
+    const { probes, ...state } = at('1.36.3').states['cp-1']!;
+    const running = probes[RUNNING_PROBE.name]!.replace(/etcd .*/, 'etcd 3.7.4');
+    const states = { ...at('1.36.3').states, 'cp-1': { ...state, probes: { ...probes, [RUNNING_PROBE.name]: running } } };
+    expect(told({ ...at('1.36.3'), states })).toContain('etcd 3.7.4 on cp-1 is newer than the 3.6.8 that goes with Kubernetes 1.36.3.\n');
   });
 
   test('of a stopped upgrade what runs where, and both ways out', () => {

@@ -18,8 +18,8 @@ test('containerd alone fetches by way of a proxy that is set for all services', 
 });
 
 test('kube-bench is told where our files are', () => {
-  const security = readFileSync(join(packageRoot(), 'docs/security.md'), 'utf8');
-  const told = parse(/```yaml\n(master:[^]*?)```/.exec(security)![1]!) as { master: Record<string, { confs: string[] }> };
+  const shipped = readFileSync(join(packageRoot(), 'packaging/kube-bench/config.yaml'), 'utf8');
+  const told = parse(shipped) as { master: Record<string, { confs: string[] }> };
   expect(Object.keys(contentsOf('cp-1'))).toEqual(expect.arrayContaining(Object.values(told.master).flatMap(({ confs }) => confs)));
 });
 

@@ -208,18 +208,21 @@ describe('a connection that is lost', () => {
   const lost = 'the connection to a was lost (read ECONNRESET)';
 
   test('fails what was under way in each lane, and skips the rest of the host', async () => {
+    const cut = (): void => {
+      if (!['a/2', 'a/packages'].every((id) => toldOf('step.started').includes(id)) || existsSync(join(root, 'lost'))) return;
+      shell('a').loseConnection();
+      writeFileSync(join(root, 'lost'), '');
+    };
     const outcome = await play(
       [
         step('a/1', 'echo a1 >>log'),
-        step('a/2', `: >main\n${until('never')}`),
+        step('a/2', until('never')),
         step('a/3', 'echo a3 >>log'),
-        step('a/packages', `${until('main')}: >both\n${until('never')}`, { lane: 'packages' }),
-        step('b/1', `${until('both')}: >now\n${until('lost')}echo b1 >>log`),
+        step('a/packages', until('never'), { lane: 'packages' }),
+        step('b/1', `${until('lost')}echo b1 >>log`),
         step('b/2', 'echo b2 >>log', { needs: ['a/3'] }),
-        step('watch/1', until('now')),
-        local('cut', { needs: ['watch/1'] }),
       ],
-      { local: { cut: async () => (shell('a').loseConnection(), writeFileSync(join(root, 'lost'), '')) } },
+      { emit: cut },
     );
     expect(failed(outcome)).toHaveLength(2);
     expect(failed(outcome)).toEqual(

@@ -185,6 +185,16 @@ describe('package commands', () => {
     expect([status, lines]).toEqual([0, ['--no-install-recommends install conntrack', '--no-install-recommends install conntrack']]);
   });
 
+  test('go on with zypper where it has skipped a source, if the package is there then', () => {
+    const there = join(archives, 'there');
+    const status = (install: string): number | null =>
+      run(osModule(factsOf('Leap 15'))!.installCommand(['conntrack'], { refresh: false, archives }), {
+        rpm: `[ -e ${there} ]`,
+        zypper: `case $* in *refresh*) return 4 ;; *) ${install}; return 106 ;; esac`,
+      }).status;
+    expect([status(':'), status(`: >${there}`)]).toEqual([1, 0]);
+  });
+
   test('go on when one source of the host is broken, and end with its words when the package is in no other', () => {
     const lists = join(mkdtempSync(join(tmpdir(), 'slipway-os-')), 'lists');
     const withSource = (found: string) =>

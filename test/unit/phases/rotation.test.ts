@@ -4,9 +4,11 @@ import { kubelet } from '../../../src/components/kubelet.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
+import { STAGES_PROBE } from '../../../src/phases/context/identity.ts';
 import { foreignUnits } from '../../../src/phases/foreign/units.ts';
 import { installOn } from '../../../src/phases/steps/install.ts';
-import { advanced, type Rotatable } from '../../../src/pki/rotation.ts';
+import { identityProblem } from '../../../src/verbs/guards/identity.ts';
+import { advanced, stagesTaken, type Rotatable } from '../../../src/pki/rotation.ts';
 import { authorities, type AuthorityRecord, type Inventory, type SecretRecord } from '../../../src/pki/types.ts';
 import { contextOf, stuck } from './context.ts';
 import { digest, installed } from './installed.ts';
@@ -46,6 +48,21 @@ const planned = (stages: number, names: readonly Rotatable[]): readonly Step[] =
 const restarted = (steps: readonly Step[]): string[] => steps.flatMap(({ id, action }) => (action.kind === 'unit' ? [id] : []));
 const written = (steps: readonly Step[]): string[] =>
   steps.flatMap(({ host, action }) => (host === 'cp-1' && action.kind === 'file' ? [action.path.replace(/.*\//, '')] : [])).sort();
+
+test('servers know how far their keys are rotated, and refuse a state directory of before', () => {
+  expect([0, 1, 2, 3, 4].map((stages) => stagesTaken(after(stages, ['etcd', 'encryption-key'])))).toEqual([0, 2, 4, 6, 6]);
+  const told = planned(1, ['etcd']).filter(({ id }) => id.endsWith('/rotations'));
+  expect(told).toMatchObject(['cp-1', 'w-1'].map((host) => ({ host, action: { content: { text: '2\n' } } })));
+
+  const problem = (host: string, stages: number, restoring = false): string | undefined => {
+    const state = whole.states[host]!;
+    const states = { ...whole.states, [host]: { ...state, probes: { ...state.probes, [STAGES_PROBE.name]: '2' } } };
+    return identityProblem({ ...whole, states, inventory: after(stages, ['etcd']) }, { directory: 'here', restoring })?.code;
+  };
+  expect([1, 2, 3].map((stages) => problem('cp-1', stages))).toEqual(['CLUSTER_STATE_OUTDATED', undefined, undefined]);
+  // A worker has no say in it, and a backup brings its own keys.
+  expect([problem('w-2', 1), problem('cp-1', 1, true)]).toEqual([undefined, undefined]);
+});
 
 describe('a rotation of the authorities', () => {
   test('restarts everything in turns until the new ones are accepted, and issues nothing', () => {

@@ -89,7 +89,7 @@ describe('an authority that signs elsewhere', () => {
       inventory: { ...whole.inventory, authorities: { ...whole.inventory.authorities, etcd: { ...etcd!, other } } },
     };
     expect(wanted(context)).toEqual(['etcd-server', 'etcd-peer']);
-    expect(planned(context)).toEqual([]);
+    expect(planned(context)).toMatchObject([{ id: 'cp-1/prepare-host/rotations' }]);
     expect(() => planned({ ...context, rotating: new Set(['etcd']) })).toThrow(expect.objectContaining({ code: 'CERTIFICATES_UNSIGNED' }));
   });
 });

@@ -4,10 +4,11 @@ import { rollback, upgrade } from '../../../playbooks/upgrade.ts';
 import { isSlipwayError } from '../../../src/base/errors.ts';
 import { neverBegun, waitsFor } from '../../../src/engine/order.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
-import type { Step } from '../../../src/engine/step.ts';
+import type { ScriptAction, Step } from '../../../src/engine/step.ts';
 import { ladder, nextVersion, refuseUnsafeRollback, refuseUnsafeVersions } from '../../../src/verbs/guards/versions.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
+import { RUNNING_PROBE } from '../../../src/view/running.ts';
 import { snapshotOf, UPGRADES_PROBE, versionBefore } from '../../../src/view/upgrades.ts';
 import { contextOf } from './context.ts';
 import { going } from './going.ts';
@@ -84,6 +85,18 @@ test('a newer Slipway brings what it has newer within one version of Kubernetes 
   expect(isBehind(steps, 'w-1/containerd/unit', 'cp-1/ready/units')).toBe(true);
 });
 
+test('apply saves what etcd has before it gives it another version, and only then', () => {
+  const context = { ...going('1.37.2', '1.37.2'), upgrading: undefined };
+  const saves = (etcd: string): boolean => {
+    const { probes, units, ...state } = context.states['cp-1']!;
+    const running = probes[RUNNING_PROBE.name]!.replace(/etcd .*/, `etcd ${etcd}`);
+    const other = { ...units, 'etcd.service': { ...units['etcd.service']!, digest: 'other' } };
+    const states = { ...context.states, 'cp-1': { ...state, units: other, probes: { ...probes, [RUNNING_PROBE.name]: running } } };
+    return isBehind(makePlan(apply, { ...context, states }, states).steps, 'cp-1/etcd/unit', 'cp-1/save-etcd/snapshot');
+  };
+  expect([saves('3.6.8'), saves(context.versions.etcd)]).toEqual([true, false]);
+});
+
 test('an upgrade removes what is older than the version before, at its end', () => {
   const context = going('1.36.3', '1.37.2');
   const { artefacts, ...state } = context.states['w-1']!;
@@ -127,6 +140,18 @@ describe('the way back', () => {
     expect(steps.filter(({ id }) => /\/etcd\/|deliver-artifacts\/etcd/.test(id))).toEqual([]);
   });
 
+  test('that goes on saves nothing in place of what the upgrade has saved', () => {
+    const { probes, ...state } = back.states['cp-1']!;
+    const told = {
+      [RUNNING_PROBE.name]: probes[RUNNING_PROBE.name]!.replace('kube-apiserver 1.37.2', 'kube-apiserver 1.36.3'),
+      [UPGRADES_PROBE.name]: '1.35.4-to-1.36.3.db\n1.36.3-to-1.37.2.db',
+    };
+    const half = { ...back, states: { ...back.states, 'cp-1': { ...state, probes: { ...probes, ...told } } } };
+    const save = makePlan(rollback, half, half.states).steps.find(({ phase }) => phase === 'save-etcd')!;
+    expect(save.summary).toContain('1.37.2-to-1.36.3.db');
+    expect(/OUTDATED=.*/.exec((save.action as ScriptAction).script)![0]).toMatch(/^OUTDATED=\S*1.35.4-to-1.36.3.db\W*$/);
+  });
+
   test('is refused where a kubelet would stay that is newer than its API server, or two minors back', () => {
     const refusal = (context: Context): unknown => {
       try {
@@ -152,6 +177,8 @@ describe('what a cluster had before', () => {
   test.each([
     ['after an upgrade', '1.37.2', '1.35.4-to-1.36.3.db\n1.36.3-to-1.37.2.db', '1.36.3'],
     ['after it was taken back, where it is', '1.36.3', '1.36.3-to-1.37.2.db\n1.37.2-to-1.36.3.db', '1.36.3'],
+    ['after an upgrade whose first API server was put back, where it is', '1.36.3', '1.35.4-to-1.36.3.db\n1.36.3-to-1.37.2.db', '1.36.3'],
+    ['after another etcd has come since', '1.37.2', '1.36.3-to-1.37.2.db\n1.37.2-to-1.37.2.db', '1.36.3'],
     ['without an upgrade, nobody knows', '1.37.2', '', undefined],
   ])('is known %s', (_, version, snapshots, before) => {
     expect(versionBefore(runs(version, snapshots), version)).toBe(before);
@@ -189,6 +216,12 @@ describe('versions', () => {
       return;
     }
     throw new Error('it was not refused');
+  });
+
+  test('of API servers are none older than a kubelet, also where a control plane is left out', () => {
+    const without = (context: Context): Context => ({ ...context, limit: ['w-1', 'w-2'] });
+    expect(() => refuseUnsafeVersions(without(going('1.36.3', '1.37.2')))).toThrow(expect.objectContaining({ code: 'SERVER_LEFT_OUT' }));
+    expect(() => refuseUnsafeVersions(without(going('1.36.1', '1.36.3')))).not.toThrow();
   });
 
   test('of kubelets are no more than three minors older than an API server', () => {

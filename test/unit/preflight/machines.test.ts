@@ -285,7 +285,7 @@ test('swap is refused, with the way to keep it off', () => {
     'error swap [w-2] swap is on: /dev/zram0 (512 MiB) -> Run swapoff -a, and systemctl disable zramswap.service.',
   ]);
   expect(findings({ facts: { 'w-1': change({ boot }) } })).toEqual([
-    'warning swap [w-1] zramswap.service makes swap again at the next boot, and the kubelet will not start then -> Run systemctl disable zramswap.service, or remove the package zram-tools.',
+    'warning swap [w-1] zramswap.service makes swap again at the next boot, and the kubelet will not start then -> Run systemctl disable zramswap.service.',
   ]);
 });
 

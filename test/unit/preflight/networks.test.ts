@@ -284,7 +284,7 @@ describe('resolver', () => {
       `warning resolver [cp-1 w-1 w-2] /etc/resolv.conf names no name server: pods will resolve names of the cluster only -> ${hint}`,
     ]);
     expect(findings({ facts: { 'w-1': servers() } })).toEqual([
-      `warning resolver [w-1] /etc/resolv.conf names no name server, though other nodes have one: CoreDNS will not run there -> ${hint}`,
+      `warning resolver [w-1] /etc/resolv.conf names no name server, though other nodes have one: slipway apply keeps CoreDNS away from there -> ${hint}`,
     ]);
   });
 

@@ -36,13 +36,15 @@ function complaint(line: string): string | undefined {
   return unknown === undefined ? undefined : `${line}: no option ${unknown}`;
 }
 
-const anchorsOf = (text: string): string[] =>
-  [...text.matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
+const anchorsOf = (text: string): string[] => [
+  ...[...text.matchAll(/<a id="(\w+)">/g)].map(([, id]) => id!),
+  ...[...text.matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
     title!
       .toLowerCase()
       .replaceAll(/[^\p{L}\p{N} _-]/gu, '')
       .replaceAll(' ', '-'),
-  );
+  ),
+];
 
 describe.each(pages)('%s', (page) => {
   const text = textOf(page);

@@ -8,6 +8,7 @@ import { verifyChecks } from '../../../src/checks/verify/index.ts';
 import { preflightError } from '../../../src/checks/preflight/index.ts';
 import { checkCode } from '../../../src/checks/check.ts';
 import { checkTables } from '../../../src/cli/result/check-tables.ts';
+import { rowsIn } from '../../../src/cli/result/error-code.ts';
 import { exitCodeOf } from '../../../src/cli/result/exit-code.ts';
 import { verifyError } from '../../../src/verbs/verify.ts';
 import type { Category } from '../../../src/base/errors.ts';
@@ -22,8 +23,7 @@ const sources = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf
 const others =
   /^(SLIPWAY_|TLS_|ETCDCTL_|XDG_|SSH_AUTH_SOCK$|(HTTPS?|ALL|NO)_PROXY$|(NO|FORCE)_COLOR$|(ID_LIKE|VERSION_ID|PRETTY_NAME)$|(MULTIPLE_DOCS|DUPLICATE_KEY|TAB_AS_INDENT)$|(ABORT_ERR|ERR_STREAM_PREMATURE_CLOSE)$|(PREFLIGHT|VERIFY|CLUSTER_FILE)$)/;
 
-/** Rows of the tables: code, and the other cells. */
-const rows = new Map([...docs.matchAll(/^\| `([A-Z_]+)` \| (.*) \|$/gm)].map(([, code, cells]) => [code!, cells!.split(' | ')]));
+const rows = rowsIn(docs);
 
 const written = new Set(
   sources.flatMap((text) => [

@@ -42,6 +42,25 @@ describe('the rehearsal of an upgrade', () => {
     expect(await rehearsed(printed, forced)).toEqual({ refused: [], told: [expect.any(String)] });
   });
 
+  test.each([
+    ['its node alone has the label', '{"kubernetes.io/hostname":"w-1"}\t\t', true],
+    [
+      'the only other one is tainted',
+      '\t{"nodeSelectorTerms":[{"matchFields":[{"key":"metadata.name","operator":"NotIn","values":["w-2"]}]}]}\t',
+      true,
+    ],
+    [
+      'it tolerates that',
+      '\t{"nodeSelectorTerms":[{"matchFields":[{"key":"metadata.name","operator":"NotIn","values":["w-2"]}]}]}\t[{"operator":"Exists"}]',
+      false,
+    ],
+    ['it may run anywhere', '\t\t', false],
+  ])('sees whether a budget would hold the second pod of a node for ever: %s', async (_, placement, stuck) => {
+    const pod = `default/web 1\tw-1\tReplicaSet\t${placement}\n`;
+    expect((await rehearsed(`@check pinned-pods\n${pod}${pod}`)).refused).toEqual(stuck ? ['UPGRADE_PINNED_PODS'] : []);
+    expect((await rehearsed(`@check pinned-pods\n${pod}`)).refused).toEqual([]);
+  });
+
   test('does not ask for pods to move where a patch leaves them', async () => {
     expect(await rehearsed('@check budgets\nw-1 default/web-1 web 2 2 2\n', going('1.36.1', '1.36.3'))).toEqual({ refused: [], told: [] });
   });

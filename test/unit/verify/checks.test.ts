@@ -4,6 +4,7 @@ import { verifyChecks } from '../../../src/checks/verify/index.ts';
 import { verdict, failing, warning } from '../../../src/checks/verify/verify.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
 import { clusterOf, hosts } from '../preflight/hosts.ts';
+import { createAuthority } from '../../../src/pki/authorities.ts';
 import { ask, context, NOW, quick, trialOf, type Situation } from './situation.ts';
 
 const DAY = 24 * 60 * 60 * 1000;
@@ -382,18 +383,22 @@ describe('what only --deep looks at', () => {
 });
 
 describe('certificates', () => {
-  const inventory = (days: number) => ({
-    authorities: {},
-    secrets: {},
-    certificates: { 'w-1/kube-proxy': { spec: '', generation: 1, certificateSha256: '', keySha256: '', notAfter: NOW + days * DAY } },
-  });
+  /** The state directory has issued one for a year; the host has one with so many days left. */
+  async function holding(days: number): Promise<Situation> {
+    const { certificatePem } = await createAuthority('etcd', { cluster: 'c', now: NOW + (days - 3650) * DAY });
+    const issued = { spec: '', generation: 1, certificateSha256: '', keySha256: '', notAfter: NOW + 365 * DAY };
+    return {
+      inventory: { authorities: {}, secrets: {}, certificates: { 'w-1/kube-proxy': issued } },
+      printed: { 'w-1': `@/etc/kubernetes/pki/kube-proxy.crt\n${certificatePem}` },
+    };
+  }
 
   test.each([
     [364, 'pass', '1 certificate, the first ends in 364 days'],
     [29, 'warn', 'w-1: the certificate kube-proxy ends in 29 days'],
     [-1, 'fail', 'w-1: the certificate kube-proxy has expired on 2026-11-20'],
-  ])('with %i days left: %s', (days, ok, message) => {
-    expect(ask('certificates', { inventory: inventory(days) })).toMatchObject({ ok, message });
+  ])('with %i days left on its host, whatever was issued since: %s', async (days, ok, message) => {
+    expect(ask('certificates', await holding(days))).toMatchObject({ ok, message });
   });
 });
 

@@ -1,0 +1,23 @@
+import { mkdir, writeFile } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { isSystemError } from '../../base/errors.ts';
+import { redact } from '../../base/secrets.ts';
+import { escaped } from '../writer.ts';
+import { entriesOf, type Entry } from './log-file.ts';
+
+/** Writes the page of a run. */
+export async function writeReport(path: string, entries: readonly Entry[]): Promise<void> {
+  await writeFile(path, escaped(redact((await import('../result/run-html.ts')).runPage(entries))));
+}
+
+/** The same of a log, in place of the page before, unless the run has begun nothing. Like a log, it is lost where it cannot be written. */
+export async function keepReport(path: string, logPath: string): Promise<void> {
+  try {
+    const entries = await entriesOf(logPath);
+    if (!entries.some(({ code }) => code === 'step.started')) return;
+    await mkdir(dirname(path), { recursive: true, mode: 0o700 });
+    await writeReport(path, entries);
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+  }
+}

@@ -1,0 +1,54 @@
+import * as z from 'zod';
+import type { Node } from './nodes.ts';
+
+const requirements = z.array(z.object({ key: z.string(), operator: z.string(), values: z.array(z.string()).default([]) })).default([]);
+const word = z.string().default('');
+
+/** What of a pod's spec says on which nodes it may run; `affinity`: what of nodeAffinity is required. */
+export const placementSchema = z.object({
+  nodeSelector: z.record(z.string(), z.string()),
+  affinity: z.object({ nodeSelectorTerms: z.array(z.object({ matchExpressions: requirements, matchFields: requirements })).optional() }),
+  tolerations: z.array(z.object({ key: word, operator: word, value: word, effect: word })),
+});
+export type Placement = z.output<typeof placementSchema>;
+
+/**
+ * Whether the scheduler would consider a node, whatever room it has and whichever pods are there.
+ *
+ * @see https://kubernetes.io/docs/concepts/scheduling-eviction/assign-pod-node/
+ * @see https://kubernetes.io/docs/concepts/scheduling-eviction/taint-and-toleration/
+ */
+export function canRunOn({ nodeSelector, affinity, tolerations }: Placement, node: Pick<Node, 'name' | 'labels' | 'taints'>): boolean {
+  const labels = new Map(node.labels.map((label) => label.split('=') as [string, string]));
+  const isTolerated = (taint: string): boolean => {
+    const [key, value, effect] = taint.split(/[=:]/);
+    return (
+      effect === 'PreferNoSchedule' ||
+      tolerations.some(
+        (one) => ['', key].includes(one.key) && ['', effect].includes(one.effect) && (one.operator === 'Exists' || one.value === value),
+      )
+    );
+  };
+  return (
+    Object.entries(nodeSelector).every(([key, value]) => labels.get(key) === value) &&
+    node.taints.every(isTolerated) &&
+    (affinity.nodeSelectorTerms?.some(
+      ({ matchExpressions, matchFields }) =>
+        matchExpressions.every((one) => meets(one, labels.get(one.key))) && matchFields.every((one) => meets(one, node.name)),
+    ) ??
+      true)
+  );
+}
+
+function meets({ operator, values }: z.output<typeof requirements>[number], value: string | undefined): boolean {
+  const isListed = value !== undefined && values.includes(value);
+  const answers: Record<string, boolean> = {
+    In: isListed,
+    NotIn: !isListed,
+    Exists: value !== undefined,
+    DoesNotExist: value === undefined,
+    Gt: Number(value) > Number(values[0]),
+    Lt: Number(value) < Number(values[0]),
+  };
+  return answers[operator] === true;
+}
