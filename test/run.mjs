@@ -6,12 +6,12 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build, installDependencies, installPackages, requireNode, root, step, useGoModules } from './setup.mjs';
-import { labSuitesFor, lanes } from './suites.mjs';
+import { labSuitesFor } from './suites.mjs';
 import { countsOf, failuresOf, onHosts, readArguments, suitesOf, table, verdict } from './totals.mjs';
 
 const { levels, changed, jestArguments } = readArguments(process.argv.slice(2));
 
-// The suites of a lane take turns. What a failed test has left running must not keep the run from its end.
+// Hosts share the machine's cores, so their tests take turns. What a failed test has left running must not keep the run from its end.
 const takingTurns = ['--runInBand', '--forceExit', '--testTimeout'];
 /** Milliseconds for one test: an install on a slow machine takes minutes, and one that hangs must leave time for the others. */
 const [patient, endless] = [10 * 60_000, 60 * 60_000].map(String);
@@ -26,18 +26,23 @@ const paces = {
 const modestly = ['nice', '-n', '19'];
 /** With nothing but the time that even modest ones leave: chrt(1). */
 const idly = ['chrt', '--idle', '0'];
+/** Hosts are groups of their own, against which only the niceness of a whole session counts (sched(7), autogroup). */
+const withLeftovers = ['setsid', '--wait', 'sh', '-c', 'echo 19 >/proc/self/autogroup; exec nice -n 19 "$@"', 'sh'];
 
 const counts = [];
 const suites = [];
 const failures = [];
+const over = new AbortController();
 try {
   await setUp();
-  // Integration tests mostly wait: unit tests, and what hosts are to have, take the time that they leave. Both look at the links and ports of this machine,
-  // which labs change.
+  // Integration tests mostly wait: unit tests, and what hosts are to have, take the time that they leave.
   const [here, there] = [levels.filter((level) => !onHosts.includes(level)), levels.filter((level) => onHosts.includes(level))];
-  const ended = await Promise.allSettled([...here.map((level) => runLevel(level)), there.length > 0 && prepareHosts()]);
-  for (const { status, reason } of ended) if (status === 'rejected') throw reason;
-  for (const level of there) await Promise.all(level === 'lab' ? lanes.map((_, i) => runLevel(level, i + 1)) : [runLevel(level)]);
+  const ready = there.length === 0 ? undefined : prepareHosts();
+  counts.push(...(await Promise.all(here.map((level) => runLevel(level, concerned(level))))));
+  await ready;
+  // The last suites would build what they need themselves. A part of the tests may not need it.
+  if (levels.includes('lab') && changed === undefined && jestArguments.length === 0) buildAside();
+  for (const level of there) counts.push(await runLevel(level, concerned(level)));
 } catch (error) {
   console.error(`Set-up failed: ${error.message}`);
   for (let cause = error.cause; cause !== undefined; cause = cause.cause) console.error(`  because: ${cause.message}`);
@@ -45,6 +50,7 @@ try {
   if (error.hint) console.error(error.hint);
   counts.push({ passed: 0, failed: 1, skipped: 0 });
 }
+over.abort();
 if (suites.length > 0) console.log(`${table(suites)}\nThe run took ${(performance.now() / 60_000).toFixed(1)} minutes.`);
 for (const failure of failures) console.log(failure);
 const { line, exitCode } = verdict(counts);
@@ -59,18 +65,29 @@ async function setUp() {
   await build();
 }
 
-async function prepareHosts() {
-  const exitCode = await step('what hosts are to have', () => node([join(root, 'test/hosts.mjs')], { way: idly, stdout: 'inherit' }));
-  if (exitCode !== 0) throw new Error('what hosts are to have could not be made: see above');
+/** Rejects when it fails, but not before somebody waits for it. */
+function prepareHosts() {
+  const ready = step('what hosts are to have', () => node([join(root, 'test/hosts.mjs')], { way: idly, stdout: 'inherit' })).then(
+    (exitCode) => {
+      if (exitCode !== 0) throw new Error('what hosts are to have could not be made: see above');
+    },
+  );
+  ready.catch(() => {});
+  return ready;
 }
 
-/** Runs Node.js. Returns its exit code; undefined: it was ended, with all it has started, because the run's time is up. */
-async function node(words, { way = [], stdout = 'ignore', env = {} } = {}) {
+/** Builds what late suites need with what the hosts leave of the processors. Whoever needs it before waits, or builds what is missing. */
+function buildAside() {
+  node([join(root, 'test/hosts.mjs'), 'later'], { way: withLeftovers, signal: over.signal }).catch(() => {});
+}
+
+/** Runs Node.js. Returns its exit code; undefined: it was ended, with all it has started, by the signal or because the run's time is up. */
+async function node(words, { way = [], stdout = 'ignore', env = {}, signal } = {}) {
   const { $ } = await import('zx');
   const limit = Number(process.env.SLIPWAY_TEST_MINUTES ?? 0) * 60_000;
   // Milliseconds; even a run that is late says so by one that was ended.
   const timeout = limit === 0 ? undefined : Math.max(1, limit - performance.now());
-  const run = $({ cwd: root, env: { ...process.env, ...env }, stdio: ['inherit', stdout, 'inherit'], nothrow: true, timeout });
+  const run = $({ cwd: root, env: { ...process.env, ...env }, stdio: ['inherit', stdout, 'inherit'], nothrow: true, timeout, signal });
   const { exitCode } = await run`${way} ${process.execPath} ${words}`;
   return exitCode ?? undefined;
 }
@@ -88,8 +105,7 @@ function concerned(level) {
   return suites.length === 0 ? ['--testPathPatterns', '^$'] : suites.map((name) => join(root, `test/${level}/${name}.test.ts`));
 }
 
-/** `lane`: counted from 1; undefined: the level has none. */
-async function runLevel(level, lane) {
+async function runLevel(level, only) {
   const directory = mkdtempSync(join(tmpdir(), 'slipway-test-'));
   const file = join(directory, 'report.json');
   const made = join(directory, 'made');
@@ -105,14 +121,13 @@ async function runLevel(level, lane) {
     '--passWithNoTests',
     ...sequencer,
     ...pace,
-    ...(lane === undefined ? [] : [`--shard=${lane}/${lanes.length}`]),
-    ...concerned(level),
+    ...only,
     ...jestArguments,
   ];
   const flags = ['--experimental-vm-modules', '--disable-warning=ExperimentalWarning'];
   try {
     const jest = join(root, 'node_modules/jest/bin/jest.js');
-    const exitCode = await step(`${level} tests${lane === undefined ? '' : `, lane ${lane}`}`, () =>
+    const exitCode = await step(`${level} tests`, () =>
       node([...flags, jest, ...options], { way: level === 'unit' ? modestly : [], env: { SLIPWAY_TEST_MADE: made } }),
     );
     if (exitCode === undefined)
@@ -120,7 +135,7 @@ async function runLevel(level, lane) {
     const report = readReport(file);
     suites.push(...suitesOf(report, readFileSync(made, 'utf8')).map((suite) => ({ level, ...suite })));
     failures.push(...failuresOf(report));
-    counts.push(countsOf(report, exitCode));
+    return countsOf(report, exitCode);
   } finally {
     rmSync(directory, { recursive: true });
   }

@@ -28,10 +28,10 @@ const packages = {
     'perl',
     'python3',
   ],
-  lab: ['mmdebstrap', 'systemd-container', 'debian-archive-keyring', 'e2fsprogs', 'qemu-system-x86'],
+  lab: ['mmdebstrap', 'systemd-container', 'debian-archive-keyring', 'e2fsprogs'],
 };
 packages.lab.push(...packages.integration);
-packages.soak = [...packages.lab, 'chromium'];
+packages.soak = [...packages.lab, 'qemu-system-x86', 'chromium'];
 packages.bench = [...packages.lab, 'acct'];
 
 /** Says what is being done, and afterwards how long it took. */

@@ -1,38 +1,28 @@
-// What `npm test` runs on hosts: two lanes side by side, each in this order; nothing of it is drawn by chance. While one suite waits, the other has the processors.
-// An installed state has one set of addresses, so that all suites that start from it stand in one lane. `lab` looks for what a lab has left under its number,
-// which another lab may get: it runs while the first one beside it lasts.
-export const lanes = [
-  [
-    'lab',
-    'executable',
-    'bare-hosts',
-    // The state `pair`.
-    'identity',
-    'wizard',
-    'restore',
-    'addons',
-    'interruption',
-    'network-faults',
-    'upgrade',
-    'reset',
-    'mixed',
-    'offline',
-    'flags',
-  ],
-  [
-    'install',
-    // The state `trio`.
-    'drift',
-    'verify',
-    'join-remove',
-    'virtual-machine',
-    'firewalls',
-    'full-disk',
-    'broken-unit',
-  ],
+// What `npm test` runs on hosts, in this order: nothing of it is drawn by chance. Suites that start from the same installed state stand together, and
+// those that want metrics-server and the version before are last.
+export const labSuites = [
+  'lab',
+  'executable',
+  'bare-hosts',
+  'install',
+  'reset',
+  'identity',
+  'wizard',
+  'restore',
+  'interruption',
+  'network-faults',
+  'drift',
+  'verify',
+  'join-remove',
+  'full-disk',
+  'broken-unit',
+  'firewalls',
+  'flags',
+  'mixed',
+  'offline',
+  'addons',
+  'upgrade',
 ];
-
-export const labSuites = lanes.flat();
 
 /** Changes here show in no cluster. */
 const elsewhere = [/\.md$/, /^(docs|bench|schema)\//, /^test\/(unit|integration|soak|lint)\//, /^test\/(check|demo|generate)\.mjs$/];

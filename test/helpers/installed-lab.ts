@@ -16,7 +16,7 @@ type State = keyof typeof STATES;
 
 /**
  * A cluster that this checkout has installed, as it is right after: hosts, cluster file, lock file and state directory. It is installed once, and again
- * when anything of what installs it has changed; after that it comes from a snapshot. Suites with the same state stand in one lane (test/suites.mjs).
+ * when anything of what installs it has changed; after that it comes from a snapshot. Two tests with the same state take turns.
  */
 export async function installedLab(state: State): Promise<TestLab> {
   const name = labName(state);
