@@ -1,16 +1,16 @@
 import type { Io } from '../io.ts';
 import type { Handler } from './command.ts';
-import { runInit } from '../init/init.ts';
+import { runInit, type Next } from '../init/init.ts';
 import { wholeNumber } from './options.ts';
 
 /** The wizard; goes on with plan or apply when the person wants that. */
-export const init: Handler = (call, io) => initThen(call, io, { output: 'text' });
+export const init: Handler = (call, io) => initThen(call, io, { later: { output: 'text' } });
 
-/** The same, with the options of that plan or apply. */
+/** The same; `later` are the options of that plan or apply. */
 export async function initThen(
   { args, options: given }: Parameters<Handler>[0],
   io: Io,
-  later: Readonly<Record<string, unknown>>,
+  { later, wanted }: Pick<Next, 'wanted'> & { later: Readonly<Record<string, unknown>> },
 ): Promise<number> {
   const text = (name: string): string | undefined => given[name] as string | undefined;
   const list = (name: string): readonly string[] | undefined => given[name] as readonly string[] | undefined;
@@ -43,11 +43,14 @@ export async function initThen(
     },
     io,
     {
-      next: async (verb, file) => {
-        const options = { ...later, file };
-        return verb === 'plan'
-          ? (await import('./plan.ts')).plan({ args: [], options }, io)
-          : (await import('./apply.ts')).apply({ args: [], options }, io);
+      next: {
+        wanted,
+        async run(verb, file) {
+          const options = { ...later, file };
+          return verb === 'plan'
+            ? (await import('./plan.ts')).plan({ args: [], options }, io)
+            : (await import('./apply.ts')).apply({ args: [], options }, io);
+        },
       },
     },
   );

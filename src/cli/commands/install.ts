@@ -7,7 +7,8 @@ import type { Handler } from './command.ts';
 export const install: Handler = async ({ options }, io) => {
   const file = String(options['file']);
   const asks = io.interactive && options['input'] !== false && options['yes'] !== true;
-  if (asks && !existsSync(file)) return (await import('./init.ts')).initThen({ args: [file], options: {} }, io, options);
+  if (asks && !existsSync(file))
+    return (await import('./init.ts')).initThen({ args: [file], options: {} }, io, { later: options, wanted: 'apply' });
   return (await import('./apply.ts')).apply({ args: [], options }, io);
 };
 

@@ -126,13 +126,12 @@ export function failuresText(results: ReadonlyMap<string, Seen>, paint: Paint): 
   return [...groups.values()]
     .map((group) => {
       const { host, error } = group[0]!;
-      const inGeneral = (text: string, word: string): string => (group.length === 1 ? text : text.replaceAll(host, word));
-      const next = error.hint === undefined ? [] : [`    ${paint('cyan', 'next:')} ${inGeneral(error.hint, 'HOST')}`];
+      const inGeneral = (text: string): string => (group.length === 1 ? text : text.replaceAll(host, 'HOST'));
+      const next = error.hint === undefined ? [] : [`    ${paint('cyan', 'next:')} ${inGeneral(error.hint)}`];
       const hosts = some(group.map((one) => one.host));
-      return [
-        `${paint('red', 'error')} ${hosts}: ${continued(inGeneral(error.message, 'the host'))} ${paint('dim', `[${error.code}]`)}`,
-        ...next,
-      ].join('\n');
+      return [`${paint('red', 'error')} ${hosts}: ${continued(inGeneral(error.message))} ${paint('dim', `[${error.code}]`)}`, ...next].join(
+        '\n',
+      );
     })
     .join('\n');
 }

@@ -9,7 +9,7 @@ import { exitCodes } from '../result/exit-code.ts';
 import { painter } from '../style.ts';
 import { connectable, draftCluster, draftText } from './draft.ts';
 import { findingsText, hostsText, liveText } from './found.ts';
-import { keyOf } from './hosts-input.ts';
+import { keyOf, withSharedLogin } from './hosts-input.ts';
 import { interview, settle } from './interview.ts';
 import { type Judge, judgeByPreflight } from './judge.ts';
 import { keptFor, type Kept } from './kept.ts';
@@ -28,8 +28,15 @@ export interface InitParts {
   person?: Person | undefined;
   probe?: Probe | undefined;
   judge?: Judge | undefined;
-  /** Runs the command that the person chose to go on with; its exit code is ours. Without it the commands are only named. */
-  next?: ((verb: 'plan' | 'apply', file: string) => Promise<number>) | undefined;
+  /** Without it the commands to go on with are only named. */
+  next?: Next | undefined;
+}
+
+export interface Next {
+  /** Runs the command to go on with; its exit code is ours. */
+  run(verb: 'plan' | 'apply', file: string): Promise<number>;
+  /** What the person has come for: they are not asked again, unless hosts must be mended first. */
+  wanted?: 'apply' | undefined;
 }
 
 /**
@@ -92,7 +99,7 @@ async function withoutPerson(wizard: Wizard, { survey, judge }: { survey: Survey
     refuseFailures(survey.results());
     say(`${hostsText(survey.results(), paint)}\n`);
   }
-  const draft = { ...known(), answers: settle({}, known()).answers };
+  const draft = { ...known(), answers: settle(withSharedLogin(answers.hosts) ?? {}, known()).answers };
   const { text, blocked } = remarksOn(draft, { judge, paint });
   if (text !== '') say(text);
   return finish(wizard, { draft, blocked });
@@ -103,7 +110,7 @@ interface Parts {
   survey: Survey;
   confidence: Confidence;
   judge: Judge;
-  next: InitParts['next'];
+  next: Next | undefined;
 }
 
 async function withPerson(wizard: Wizard, { person, survey, confidence, judge, next }: Parts): Promise<number> {
@@ -138,7 +145,8 @@ async function withPerson(wizard: Wizard, { person, survey, confidence, judge, n
         follow(now);
       },
       settleHosts: async (now) =>
-        looks ? mendHosts({ person, survey, confidence, known: { ...known(), answers: now }, say, paint }) : undefined,
+        (looks ? await mendHosts({ person, survey, confidence, known: { ...known(), answers: now }, say, paint }) : undefined) ??
+        withSharedLogin(now.hosts),
       review(now) {
         const found = looks ? `\n${hostsText(survey.results(), paint)}\n` : '';
         try {
@@ -198,7 +206,7 @@ interface Finish {
   /** Whether something must be mended on the hosts first. */
   blocked: boolean;
   person?: Person;
-  next?: InitParts['next'];
+  next?: Next | undefined;
 }
 
 /** Writes the file; what comes next is said, or done when the person wants it. */
@@ -211,6 +219,7 @@ async function finish(wizard: Wizard, { draft, blocked, person, next }: Finish):
   const named = options.file === 'cluster.yaml' ? '' : ` -f ${options.file}`;
   if (blocked) say('What is named above as an error must be mended on the hosts before the installation can begin.');
   if (person !== undefined && next !== undefined) {
+    if (next.wanted !== undefined && !blocked) return next.run(next.wanted, options.file);
     const verb = await person.choose({
       message: 'What now?',
       choices: [
@@ -220,7 +229,7 @@ async function finish(wizard: Wizard, { draft, blocked, person, next }: Finish):
       ],
       default: 'plan',
     });
-    if (verb === 'plan' || verb === 'apply') return next(verb, options.file);
+    if (verb === 'plan' || verb === 'apply') return next.run(verb, options.file);
     if (verb === back) return exitCodes.ok;
   }
   say(`Next: slipway plan${named} shows what would be done; slipway apply${named} does it.`);

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SlipwayError } from '../../../src/base/errors.ts';
+import type { Finding } from '../../../src/checks/check.ts';
 import { type InitOptions, runInit } from '../../../src/cli/init/init.ts';
 import { keyId, type Probe, type ProbeResult } from '../../../src/cli/init/probe.ts';
 import { aborted, back } from '../../../src/cli/ask/person.ts';
@@ -156,7 +157,7 @@ describe('at a terminal', () => {
       ['node-16', 'worker'],
     ]);
     expect(cluster.hosts[0]!.ssh).toMatchObject({ user: 'root', port: 2222 });
-    expect(readFileSync(file(), 'utf8')).toContain('ssh: { identityFile: id }');
+    expect(readFileSync(file(), 'utf8')).toContain('ssh: { user: root, identityFile: id }');
   });
 
   test('Escape leads to the question before, with its answer in place', async () => {
@@ -263,22 +264,27 @@ describe('at a terminal', () => {
     expect(written().hosts).toHaveLength(1);
   });
 
-  test('the person may go on with the plan', async () => {
+  const swap: Finding = { check: 'swap', severity: 'error', hosts: ['node-11'], what: 'swap is on', hint: 'Switch it off.' };
+  test.each([
+    { name: 'the person chooses what to go on with', wanted: undefined, findings: [], goes: 'plan' },
+    { name: 'who has come to install is not asked whether to', wanted: 'apply', findings: [], goes: 'apply' },
+    { name: 'but where a host must be mended first', wanted: 'apply', findings: [swap], goes: 'plan' },
+  ] as const)('$name', async ({ wanted, findings, goes }) => {
     const io = fakeIo({ interactive: true, env: { HOME: directory, XDG_STATE_HOME: directory } });
     const went: string[] = [];
-    const next = async (verb: string) => {
-      went.push(verb);
-      return 2;
-    };
-    expect(
-      await runInit(options(), io, {
-        person: person({ 'Hosts:': ['10.0.0.11'], 'What now?': ['apply'] }),
-        probe: hosts(),
-        judge: () => [],
-        next,
-      }),
-    ).toBe(2);
-    expect(went).toEqual(['apply']);
+    const exitCode = await runInit(options(), io, {
+      person: person({ 'Hosts:': ['10.0.0.11'], 'What now?': ['plan'] }),
+      probe: hosts(),
+      judge: () => [...findings],
+      next: { wanted, run: async (verb) => (went.push(verb), 2) },
+    });
+    expect({ exitCode, went }).toEqual({ exitCode: 2, went: [goes] });
+  });
+
+  test('a user that all hosts have stands in the file once', async () => {
+    await run({ 'Hosts:': ['ops@10.0.0.11 ops@10.0.0.12'] });
+    expect(written().hosts.map(({ ssh }) => ssh.user)).toEqual(['ops', 'ops']);
+    expect(readFileSync(join(directory, 'cluster.yaml'), 'utf8').match(/user: ops/g)).toHaveLength(1);
   });
 
   test('hosts come from the file of another tool, with their names, users, keys and control planes', async () => {
@@ -383,7 +389,7 @@ describe('hosts that fail', () => {
     const probe = hosts(Object.fromEntries(all.map((host) => [host, [unreachable(host), found(host)]])));
     const { io } = await run({ 'Hosts:': ['10.0.0.11-16'], '10.0.0.11, 10.0.0.12, 10.0.0.13 and 3 more: what now?': ['again'] }, { probe });
     expect(io.err()).toContain(
-      'error 10.0.0.11, 10.0.0.12, 10.0.0.13 and 3 more: the host does not answer [REMOTE_UNREACHABLE]\n    next: Start HOST.\n',
+      'error 10.0.0.11, 10.0.0.12, 10.0.0.13 and 3 more: HOST does not answer [REMOTE_UNREACHABLE]\n    next: Start HOST.\n',
     );
   });
 
