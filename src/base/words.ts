@@ -8,8 +8,9 @@ export function several(names: readonly string[], things = 'hosts'): string {
   return names.length <= 6 ? list(names) : `${names.length} ${things} (${names.slice(0, 5).join(', ')}, ...)`;
 }
 
-/** Bytes as a reader's MiB or GiB. */
+/** Bytes as a reader's KiB, MiB or GiB. */
 export function size(bytes: number): string {
+  if (bytes < 2 ** 20) return `${Math.ceil(bytes / 2 ** 10)} KiB`;
   const gib = bytes / 2 ** 30;
   return gib >= 1 ? `${Number(gib.toFixed(1))} GiB` : `${Math.round(bytes / 2 ** 20)} MiB`;
 }

@@ -53,7 +53,7 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
     const { handle } = plainRenderer(io.stdout, { verbose: options['verbose'] === true });
     for (const entry of entries) {
       if (entry.code === 'error') io.stdout.write(`error: ${continued(entry.message)}\n`);
-      else if (entry.code !== 'opened' && entry.code !== 'remote' && entry.code !== 'display') handle(entry);
+      else if (entry.code !== 'opened' && entry.code !== 'ended' && entry.code !== 'remote' && entry.code !== 'display') handle(entry);
     }
     io.stderr.write(`All of it: ${join(directory, file)}\n`);
   }
@@ -75,12 +75,16 @@ type Run = Extract<Document, { kind: 'RunList' }>['runs'][number];
 
 function runOf(file: string, entries: readonly Entry[]): Run {
   const run = file.replace('.ndjson', '');
-  const finished = entries.findLast((entry) => entry.code === 'run.finished');
-  const result = entries.some(({ code }) => code === 'error')
-    ? 'failed'
-    : finished === undefined
-      ? '-'
-      : `${finished.ok ? 'done' : 'failed'} in ${seconds(finished.ms)}`;
+  const result = resultOf(entries);
   const cluster = entries.find((entry) => entry.code === 'opened')?.cluster;
   return { run, cluster, began: entries[0]?.time ?? '', verb: (/T\d+-(.*)-[0-9a-f]+$/.exec(run)?.[1] ?? '').replaceAll('-', ' '), result };
+}
+
+/** `-`: it is still at work, or was killed. */
+function resultOf(entries: readonly Entry[]): string {
+  if (entries.some(({ code }) => code === 'error')) return 'failed';
+  const finished = entries.findLast((entry) => entry.code === 'run.finished');
+  if (finished) return `${finished.ok ? 'done' : 'failed'} in ${seconds(finished.ms)}`;
+  const ended = entries.find(({ code }) => code === 'ended');
+  return ended ? `done in ${seconds(Date.parse(ended.time) - Date.parse(entries[0]!.time))}` : '-';
 }

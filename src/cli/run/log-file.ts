@@ -14,9 +14,14 @@ export interface LogFile {
   close(): Promise<void>;
 }
 
-/** What a log has in a line: an event of the engine, an error, or what was done on a host. */
+/** What a log has in a line: an event of the engine, an error, that the work has ended without one, or what was done on a host. */
 export type Entry = { time: string } & (
-  EngineEvent | { code: 'opened'; cluster: string } | { code: 'error'; message: string } | { code: 'remote' } | { code: 'display' }
+  | EngineEvent
+  | { code: 'opened'; cluster: string }
+  | { code: 'error'; message: string }
+  | { code: 'ended' }
+  | { code: 'remote' }
+  | { code: 'display' }
 );
 
 /** Under the user's state directory (XDG Base Directory Specification). */

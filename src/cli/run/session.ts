@@ -75,7 +75,9 @@ export async function withSession<T>(
 
 async function logged<T>(log: LogFile, work: () => Promise<T>): Promise<T> {
   try {
-    return await work();
+    const result = await work();
+    log.write({ code: 'ended' });
+    return result;
   } catch (error) {
     const all = error instanceof SlipwayErrors ? [error, ...error.errors] : [error];
     for (const each of all) log.write({ code: 'error', message: String(each instanceof Error ? each.stack : each) });

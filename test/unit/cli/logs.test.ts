@@ -28,12 +28,14 @@ describe('logs', () => {
     await logged('verify', 9, { code: 'run.finished', ok: false, ms: 4000, stats: {} });
     await logged('certs renew', 10, { code: 'error', message: 'no connection' });
     await logged('status', 11, { code: 'run.started' });
+    await logged('backup', 12, { code: 'opened', time: '2026-11-21T12:00:00Z' }, { code: 'ended', time: '2026-11-21T12:00:07Z' });
     const { runs } = JSON.parse((await shown('-o', 'json')).out()) as { runs: { verb: string; result: string }[] };
     expect(runs.map(({ verb, result }) => `${verb}: ${result}`)).toEqual([
       'apply: done in 35.0 s',
       'verify: failed in 4.0 s',
       'certs renew: failed',
       'status: -',
+      'backup: done in 7.0 s',
     ]);
   });
 
