@@ -10,7 +10,7 @@ import { imageRoot } from './paths.ts';
 import { debianSources, parseAptOptions, rewriteSources } from './sources.ts';
 
 /** Raised when what `finish` does changes, so that old images are not taken for new ones. */
-const recipe = 6;
+const recipe = 7;
 
 const partialSuffix = '.partial';
 

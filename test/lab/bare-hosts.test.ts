@@ -334,7 +334,7 @@ describe('preflight on hosts that are not fit', () => {
     const { exitCode, stderr } = await lab.slipway('apply', '--yes');
     expect(exitCode).toBe(5);
     // The kernel is the machine's own.
-    const said = settled(stderr).replace(/^(?:.*log: |.*cgroup v1|.*inotify).*\n?/gm, '');
+    const said = settled(stderr).replace(/^(?:.*log: |.*cgroup v1).*\n?/gm, '');
     const expected = new URL('../fixtures/preflight/lab.txt', import.meta.url);
     if (process.env['UPDATE_FIXTURES'] === '1') await writeFile(expected, said);
     expect(said).toBe(await readFile(expected, 'utf8'));

@@ -21,5 +21,5 @@ do
   cat "/proc/sys/$key" > "$copy"
   mount --bind "$copy" "/proc/sys/$key"
 done
-# A fresh host has the kernel's default; what the lab raised it to on the machine is what counts.
-echo 128 > /run/slipway-lab/sysctl/fs.inotify.max_user_instances
+# What the lab raised it to on the machine is what counts. Hosts see enough for a container, and less than an installation sets: a reset has to put it back.
+echo 1024 > /run/slipway-lab/sysctl/fs.inotify.max_user_instances

@@ -23,7 +23,7 @@ test('etcdctl knows the members and has a certificate, where nobody names others
 test('crictl knows the host’s container runtime, where nobody names another', async () => {
   const text = contentsOf('w-1')['/etc/slipway/tools/crictl']!.replace(/^exec .*$/m, 'echo "$CONTAINER_RUNTIME_ENDPOINT"');
   const endpoint = async (env: Record<string, string>): Promise<string> =>
-    (await execa('sh', ['-c', text.replace('/etc/crictl.yaml', '/nowhere')], { env, extendEnv: false })).stdout;
+    (await execa('sh', ['-c', text.replaceAll('/etc/crictl.yaml', '/nowhere')], { env, extendEnv: false })).stdout;
   expect(await endpoint({})).toBe('unix:///run/containerd/containerd.sock');
   expect(await endpoint({ CONTAINER_RUNTIME_ENDPOINT: 'unix:///mine' })).toBe('unix:///mine');
 });
