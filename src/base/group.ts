@@ -2,8 +2,9 @@
 export function groupBy<T, K>(all: Iterable<T>, key: (one: T) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>();
   for (const one of all) {
-    const group = groups.get(key(one));
-    if (group === undefined) groups.set(key(one), [one]);
+    const own = key(one);
+    const group = groups.get(own);
+    if (group === undefined) groups.set(own, [one]);
     else group.push(one);
   }
   return groups;

@@ -43,10 +43,10 @@ const declaredBy = once((declaring: Declaring) =>
 );
 
 /** Artefacts of the images that every node keeps, in the order of the catalogue. */
-export function nodeImages(cluster: Cluster): ArtefactName[] {
+export const nodeImages = once((cluster: Cluster): readonly ArtefactName[] => {
   const used = components.filter(({ runsOn }) => cluster.hosts.some((host) => runsOn(host, cluster)));
   return ARTEFACT_NAMES.filter((name) => used.some(({ images = [] }) => (images as readonly ArtefactName[]).includes(name)));
-}
+});
 
 /** Everything that a cluster is made of, for hosts of one architecture. */
 export function artefactsOf(cluster: Cluster, arch: Architecture): Artefact[] {

@@ -1,13 +1,15 @@
 import { nthAddress } from '../config/addresses.ts';
 import type { Cluster, Host, Taint } from '../config/cluster.ts';
 import { bug } from '../base/errors.ts';
+import { once } from '../base/once.ts';
 import type { Facts } from '../facts/facts.ts';
 import type { PortSpec } from './component.ts';
 
-export const controlPlanes = (cluster: Cluster): Host[] => cluster.hosts.filter(isControlPlane);
-export const etcdMembers = (cluster: Cluster): Host[] => cluster.hosts.filter(isEtcdMember);
+// What is declared for each host names these few: they are looked for once.
+export const controlPlanes = once((cluster: Cluster): readonly Host[] => cluster.hosts.filter(isControlPlane));
+export const etcdMembers = once((cluster: Cluster): readonly Host[] => cluster.hosts.filter(isEtcdMember));
 /** Those that talk to etcd: its members, and control planes. */
-export const servers = (cluster: Cluster): Host[] => cluster.hosts.filter(isServer);
+export const servers = once((cluster: Cluster): readonly Host[] => cluster.hosts.filter(isServer));
 
 /** Whether flannel keeps its leases in etcd, and so is a client of it on every node. */
 export const leasesInEtcd = (cluster: Cluster): boolean => cluster.network.flannel.store === 'etcd';
@@ -32,7 +34,7 @@ export const nodeTaints = (host: Host): Taint[] => [
 ];
 
 /** The hosts of the cluster that connect to a port of a component on others; what else `anyone` may be does not belong to the cluster. */
-export function connecting(cluster: Cluster, from: PortSpec['from']): Host[] {
+export function connecting(cluster: Cluster, from: PortSpec['from']): readonly Host[] {
   switch (from) {
     case 'local':
       return [];

@@ -1,4 +1,5 @@
 import ipaddr from 'ipaddr.js';
+import { oncePerText } from '../base/once.ts';
 
 /** Whether the text is an IPv4 address in the usual four decimal parts. */
 export function isIPv4(text: string): boolean {
@@ -20,7 +21,7 @@ export interface Network {
 }
 
 /** Reads an IPv4 network such as `10.244.0.0/16`; bits behind the prefix are dropped. Returns undefined when it is none. */
-export function parseNetwork(cidr: string): Network | undefined {
+export const parseNetwork = oncePerText((cidr): Readonly<Network> | undefined => {
   const [address, prefixText, ...rest] = cidr.split('/');
   if (address === undefined || prefixText === undefined || rest.length > 0 || !isIPv4(address) || !/^(\d|[12]\d|3[0-2])$/.test(prefixText))
     return undefined;
@@ -28,7 +29,7 @@ export function parseNetwork(cidr: string): Network | undefined {
   const size = 2 ** (32 - prefix);
   const first = Math.floor(toNumber(address) / size) * size;
   return { first, last: first + size - 1, prefix };
-}
+});
 
 /** The network's own spelling: `10.244.1.7/16` gives `10.244.0.0/16`. Throws a RangeError when it is no IPv4 network. */
 export function networkOf(cidr: string): string {
@@ -58,9 +59,7 @@ export function has({ first, last }: Network, address: number | undefined): bool
 }
 
 /** An IPv4 address as a number from 0 to 2^32 - 1; undefined for names and IPv6 addresses. */
-export function parseAddress(address: string): number | undefined {
-  return isIPv4(address) ? toNumber(address) : undefined;
-}
+export const parseAddress = oncePerText((address): number | undefined => (isIPv4(address) ? toNumber(address) : undefined));
 
 /** Whether two networks share an address. Throws a RangeError when one is no IPv4 network. */
 export function overlaps(a: string, b: string): boolean {

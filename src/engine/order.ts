@@ -1,4 +1,5 @@
 import { bug } from '../base/errors.ts';
+import { groupBy } from '../base/group.ts';
 import { OPERATOR, type Step, type StepId } from './step.ts';
 
 /** What orders a step: where it runs, and what must be done before. */
@@ -40,18 +41,24 @@ export function waitingFor<S extends Ordered>(steps: readonly S[], waits: Readon
 
 /** The steps that can never begin: each waits for itself by way of others, or for what is not there. */
 export function neverBegun<S extends Ordered>(steps: readonly S[]): S[] {
-  const waits = waitsFor(steps);
-  const left = new Map([...waits].map(([id, ids]) => [id, ids.length]));
-  const waiting = waitingFor(steps, waits);
-  const ready = [...left].flatMap(([id, count]) => (count === 0 ? [id] : []));
-  for (const id of ready) {
-    left.delete(id);
-    for (const { id: next } of waiting.get(id) ?? []) {
-      left.set(next, left.get(next)! - 1);
-      if (left.get(next) === 0) ready.push(next);
+  const begun = new Set<StepId>();
+  /** By the id that is missing: lanes that stand still, each at a step. */
+  const halted = new Map<StepId, [lane: readonly S[], at: number][]>();
+  const moving = [...groupBy(steps, laneOf).values()].map((lane): [readonly S[], number] => [lane, 0]);
+  for (const [lane, from] of moving) {
+    for (let at = from; at < lane.length; at++) {
+      const { id, needs } = lane[at]!;
+      const missing = needs.find((need) => !begun.has(need));
+      if (missing !== undefined) {
+        if (!halted.has(missing)) halted.set(missing, []);
+        halted.get(missing)!.push([lane, at]);
+        break;
+      }
+      begun.add(id);
+      for (const waiting of halted.get(id) ?? []) moving.push(waiting);
     }
   }
-  return steps.filter(({ id }) => left.has(id));
+  return steps.filter(({ id }) => !begun.has(id));
 }
 
 /** Throws BUG, naming a circle, when some of these steps could never begin. */

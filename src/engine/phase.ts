@@ -23,7 +23,7 @@ export interface Playbook<C, By> {
   /** Ids of phases that are left out of this run: what they want counts as being so. */
   skip?: readonly string[];
   /** Of what is due on hosts, only this is done; default: all. */
-  only?(context: C): (step: Step) => boolean;
+  only?(context: C): (step: Desired) => boolean;
 }
 
 /** The part of it that a plan is made of. */

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 import { bug } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
 import { reasonFor } from './actions/index.ts';
@@ -16,6 +16,13 @@ export interface Plan {
   steps: readonly Step[];
 }
 
+/** What a phase wants, and why it is not so. */
+interface Due {
+  desired: Desired;
+  phase: string;
+  reason: string;
+}
+
 /**
  * Asks every phase of a playbook what it wants, and keeps what is not so yet. Pure: the same context gives the same plan.
  * A need on something that is not planned is met, and what that would have waited for is needed instead: order between planned steps does not depend on
@@ -23,70 +30,61 @@ export interface Plan {
  */
 export function makePlan<C>({ phases, skip = [], only }: Work<C>, context: C, states: Readonly<Record<string, HostState>>): Plan {
   const wanted = phases.flatMap((phase) => phase.plan(context).map((desired) => ({ phase: phase.id, desired })));
-  const all = wanted.map(({ desired }) => desired);
-  refuseUnknown(all);
+  const all = byId(wanted.map(({ desired }) => desired));
   const open = wanted.filter(({ phase }) => !skip.includes(phase));
-  const due = new Map<StepId, Step>();
+  const due = new Map<StepId, Due>();
   for (const { phase, desired } of open) {
     const reason =
       reasonFor(desired.action, desired.host === OPERATOR ? emptyState : (states[desired.host] ?? emptyState)) ?? desired.found;
-    if (reason !== undefined) due.set(desired.id, complete(desired, phase, reason));
+    if (reason !== undefined) due.set(desired.id, { desired, phase, reason });
   }
   const wants = only?.(context);
   if (wants) for (const id of leftOut(due, wants)) due.delete(id);
   for (const { phase, desired } of open) {
     const cause = desired.triggeredBy?.find((id) => due.has(id));
-    if (cause === undefined || due.has(desired.id)) continue;
-    const step = complete(desired, phase, `if need be, after this: ${due.get(cause)!.summary}`);
-    if (wants?.(step) ?? true) due.set(desired.id, step);
+    if (cause === undefined || due.has(desired.id) || wants?.(desired) === false) continue;
+    due.set(desired.id, { desired, phase, reason: `if need be, after this: ${due.get(cause)!.desired.summary}` });
   }
   const accompanied = ({ onlyIfAny }: Desired): boolean => onlyIfAny === undefined || onlyIfAny.some((id) => due.has(id));
-  const planned = new Map(
-    all.flatMap((desired) => (due.has(desired.id) && accompanied(desired) ? [[desired.id, due.get(desired.id)!] as const] : [])),
-  );
+  const planned = new Map<StepId, Due>();
+  for (const [id, desired] of all) if (due.has(id) && accompanied(desired)) planned.set(id, due.get(id)!);
   const needed = needsAmong(planned, all);
-  const steps = changesTogether(
-    [...planned.values()].map(({ onlyIfAny, triggeredBy: _, drift: __, ...step }) => ({
-      ...step,
-      ...(onlyIfAny === undefined ? {} : { accompanies: true as const }),
-      needs: needed(step),
-    })),
-  );
+  const steps = changesTogether([...planned.values()].map((one) => stepOf(one, needed(one.desired))));
   refuseCircles(steps);
   const busy = phases.filter((phase) => steps.some((step) => step.phase === phase.id)).map(({ id, title }) => ({ id, title }));
   return { digest: digestOf(steps), phases: busy, steps };
 }
 
 /** Throws BUG when two steps have one name, or a step needs what no phase wants. */
-function refuseUnknown(wanted: readonly Desired[]): void {
-  const known = new Set<StepId>();
-  for (const { id } of wanted) {
-    if (known.has(id)) throw bug(`two steps are called ${id}`);
-    known.add(id);
+function byId(wanted: readonly Desired[]): Map<StepId, Desired> {
+  const known = new Map<StepId, Desired>();
+  for (const desired of wanted) {
+    if (known.has(desired.id)) throw bug(`two steps are called ${desired.id}`);
+    known.set(desired.id, desired);
   }
   for (const { id, needs = [] } of wanted) {
     const unknown = needs.find((need) => !known.has(need));
     if (unknown !== undefined) throw bug(`${id} needs ${unknown}, which no phase wants`);
   }
+  return known;
 }
 
 const allNeeds = ({ needs = [], after = [] }: Pick<Desired, 'needs' | 'after'>): StepId[] => [...needs, ...after];
 
 /** The planned steps that a step waits for, directly or through steps that are not planned. */
-function needsAmong(planned: ReadonlyMap<StepId, Step>, wanted: readonly Desired[]): (step: Step) => StepId[] {
-  const needsOf = new Map(wanted.map((desired) => [desired.id, allNeeds(desired)]));
+function needsAmong(planned: ReadonlyMap<StepId, Due>, wanted: ReadonlyMap<StepId, Desired>): (desired: Desired) => StepId[] {
   const through = new Map<StepId, readonly StepId[]>();
   const resolve = (id: StepId): readonly StepId[] => {
     if (planned.has(id)) return [id];
     const known = through.get(id);
     if (known) return known;
     through.set(id, []);
-    const found = resolveAll(needsOf.get(id) ?? []);
+    const found = resolveAll(allNeeds(wanted.get(id) ?? {}));
     through.set(id, found);
     return found;
   };
-  const resolveAll = (ids: readonly StepId[]): StepId[] => [...new Set(ids.flatMap(resolve))];
-  return ({ needs }) => resolveAll(needs);
+  const resolveAll = (ids: readonly StepId[]): StepId[] => (ids.length === 0 ? [] : [...new Set(ids.flatMap(resolve))]);
+  return (desired) => resolveAll(allNeeds(desired));
 }
 
 /**
@@ -110,27 +108,33 @@ function changesTogether(steps: readonly Step[]): Step[] {
 const replaces = ({ action }: Step): boolean => !['unit', 'script', 'wait'].includes(action.kind);
 
 /** The steps that a playbook leaves alone: those on hosts that it does not want, and what the operator would only do for them. */
-function leftOut(due: ReadonlyMap<StepId, Step>, wants: (step: Step) => boolean): StepId[] {
+function leftOut(due: ReadonlyMap<StepId, Due>, wants: (desired: Desired) => boolean): StepId[] {
   const kept = new Set<StepId>();
-  const keep = (step: Step): void => {
-    if (kept.has(step.id)) return;
-    kept.add(step.id);
-    for (const id of step.needs) {
-      const needed = due.get(id);
+  const keep = (desired: Desired): void => {
+    if (kept.has(desired.id)) return;
+    kept.add(desired.id);
+    for (const id of allNeeds(desired)) {
+      const needed = due.get(id)?.desired;
       if (needed?.host === OPERATOR) keep(needed);
     }
   };
-  for (const step of due.values()) if (step.host !== OPERATOR && (step.onlyIfAny !== undefined || wants(step))) keep(step);
+  for (const { desired } of due.values())
+    if (desired.host !== OPERATOR && (desired.onlyIfAny !== undefined || wants(desired))) keep(desired);
   return [...due.keys()].filter((id) => !kept.has(id));
 }
 
-function complete(desired: Desired, phase: string, reason: string): Step {
-  const { after: _, found: __, ...rest } = desired;
-  return { ...rest, phase, reason, lane: desired.lane ?? 'main', needs: allNeeds(desired) };
+/** Without what has only decided whether it is planned. */
+function stepOf({ desired, phase, reason }: Due, needs: readonly StepId[]): Step {
+  const { after: _, found: __, triggeredBy: ___, drift: ____, onlyIfAny, ...step } = desired;
+  return Object.assign(step, { phase, reason, lane: desired.lane ?? 'main', needs }, onlyIfAny && { accompanies: true as const });
 }
 
+/** sha256 of its JSON. That of a list is never there as a whole: the steps for hundreds of hosts are tens of megabytes. */
 export function digestOf(value: unknown): string {
-  return createHash('sha256').update(JSON.stringify(value)).digest('hex');
+  if (!Array.isArray(value)) return hash('sha256', JSON.stringify(value));
+  const sum = createHash('sha256').update('[');
+  for (const [i, each] of value.entries()) sum.update(`${i === 0 ? '' : ','}${JSON.stringify(each)}`);
+  return sum.update(']').digest('hex');
 }
 
 /**

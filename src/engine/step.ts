@@ -199,6 +199,7 @@ export interface Step extends Omit<Desired, 'after' | 'found'> {
 
 /** The same step, with more to wait for. */
 export function waiting<D extends Desired>(step: D, { needs = [], after = [] }: Pick<Desired, 'needs' | 'after'>): D {
+  if (needs.length + after.length === 0) return step;
   return {
     ...step,
     ...(needs.length > 0 ? { needs: [...(step.needs ?? []), ...needs] } : {}),

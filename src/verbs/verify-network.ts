@@ -25,7 +25,7 @@ export async function verifyNetwork(open: OpenCluster): Promise<NetworkReport> {
   const measured = await measureNetwork(networkNeeds(known), { cluster, facts, runner, stop });
   stop.throwIfAborted();
   const findings = preflight(
-    preflightContext({ ...known, network: measured }),
+    preflightContext(known, measured),
     checks.filter(({ id }) => !skipCheck.includes(id)),
   );
   const silent = unread.map(({ host, error }) => ({

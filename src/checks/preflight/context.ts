@@ -36,7 +36,7 @@ export function declaredPorts(known: Known): (host: Host) => (PortSpec & { by: s
 }
 
 /** Derives what the checks ask about from what the components declare: ports, commands of our daemons, packages that we install. */
-export function preflightContext({ network, ...known }: Known & { network?: Measured | undefined }): PreflightContext {
+export function preflightContext(known: Known, network?: Measured): PreflightContext {
   const { cluster, facts } = known;
   const declared = declarationsOf(known);
   const ports = declaredPorts(known);

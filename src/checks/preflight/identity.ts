@@ -1,3 +1,4 @@
+import { groupBy } from '../../base/group.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { finding, list, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
@@ -56,16 +57,14 @@ function macs(context: PreflightContext): PreflightFinding[] {
 
 /** A private address that another host has on an interface as well: two machines would answer for it. */
 function addresses({ cluster, hosts }: PreflightContext): PreflightFinding[] {
+  const claims = cluster.hosts.flatMap(({ name, privateAddress }) => {
+    const held = hosts[name]?.interfaces.flatMap((device) => device.addresses.map(({ address }) => address)) ?? [];
+    return [...new Set([privateAddress, ...held])].map((address) => ({ name, address }));
+  });
+  const claimants = groupBy(claims, ({ address }) => address);
   return cluster.hosts.flatMap(({ name, privateAddress }) => {
     if (privateAddress === undefined) return [];
-    const holders = cluster.hosts.filter(
-      (other) =>
-        other.name !== name && hosts[other.name]?.interfaces.some((i) => i.addresses.some(({ address }) => address === privateAddress)),
-    );
-    const sharers = cluster.hosts.filter((other) => other.name !== name && other.privateAddress === privateAddress);
-    const names = cluster.hosts
-      .filter((other) => other.name === name || holders.includes(other) || sharers.includes(other))
-      .map((other) => other.name);
+    const names = claimants.get(privateAddress)!.map((claim) => claim.name);
     if (names.length < 2 || names[0] !== name) return [];
     return [
       finding('error', names, {

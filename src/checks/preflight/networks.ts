@@ -11,16 +11,15 @@ const made = /^(cni0|flannel[.\w-]*|kube-(ipvs0|dummy-if)|veth.*)$/;
 export const networks: PreflightCheck = {
   id: 'networks',
   title: 'The pod and Service networks are free',
-  run: (context) =>
-    perHost(context, ({ name }, facts) => {
-      const { podCidr, serviceCidr } = context.cluster.network;
-      const nodes = context.cluster.hosts.flatMap(({ privateAddress }) => privateAddress ?? []);
-      return [
-        ...collisions({ field: 'network.podCidr', cidr: podCidr, host: name, facts, nodes }),
-        ...collisions({ field: 'network.serviceCidr', cidr: serviceCidr, host: name, facts, nodes }),
-        withoutWay(name, { cluster: context.cluster, facts }),
-      ];
-    }),
+  run(context) {
+    const { podCidr, serviceCidr } = context.cluster.network;
+    const nodes = new Set(context.cluster.hosts.flatMap(({ privateAddress }) => privateAddress ?? []));
+    return perHost(context, ({ name }, facts) => [
+      ...collisions({ field: 'network.podCidr', cidr: podCidr, host: name, facts, nodes }),
+      ...collisions({ field: 'network.serviceCidr', cidr: serviceCidr, host: name, facts, nodes }),
+      withoutWay(name, { cluster: context.cluster, facts }),
+    ]);
+  },
 };
 
 /** The kernel looks for a way before anybody leads the packet to a pod; where that way goes does not matter. */
@@ -39,7 +38,7 @@ interface Question {
   host: string;
   facts: Facts;
   /** Private addresses of all hosts. */
-  nodes: readonly string[];
+  nodes: ReadonlySet<string>;
 }
 
 function collisions({ field, cidr, host, facts, nodes }: Question): PreflightFinding[] {
@@ -71,7 +70,7 @@ function collisions({ field, cidr, host, facts, nodes }: Question): PreflightFin
   const routes = facts.routes.filter(({ destination, device, via }) => {
     if (destination === 'default' || parseNetwork(destination) === undefined || !overlaps(cidr, destination)) return false;
     // Of a cluster that is already there: flannel's routes lead over its interface, or (host-gw) over another node.
-    return !(ours && (made.test(device) || (via !== undefined && nodes.includes(via))));
+    return !(ours && (made.test(device) || (via !== undefined && nodes.has(via))));
   });
   return routes.map(({ destination, device }) => {
     const where = `its route to ${destination}${device === '' ? '' : ` (${device})`}`;

@@ -277,6 +277,7 @@ async function everyOther<T>(hosts: readonly Host[], work: (host: Host) => Promi
 
 async function readHost(host: Host, { cluster, runner }: GatherOptions): Promise<Reading> {
   const peers = cluster.hosts
+    .slice(0, PEERS + 1)
     .filter((other) => other !== host)
     .map((other) => other.privateAddress ?? other.address)
     .slice(0, PEERS)

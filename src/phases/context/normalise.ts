@@ -140,17 +140,22 @@ interface Place {
  */
 function interfaceOf(host: Host, { facts, places }: { facts: Facts; places: readonly Place[] }): string | undefined {
   const own = facts.interfaces.find(({ addresses }) => addresses.some(({ address }) => address === host.privateAddress))?.name;
+  // Most hosts have no other way out.
+  const devices = [...facts.routes, ...Object.values(facts.routesTo)].map((route) => route?.device);
+  if (own !== undefined && devices.every((device) => device === own || !leadsOut(device))) return own;
   const votes = new Map<string, number>();
   const way = ways(facts.routes);
   for (const { name, address, number } of places) {
     if (name === host.name) continue;
     const device = facts.routesTo[address]?.device ?? way(number);
-    if (device !== undefined && device !== '' && device !== 'lo') votes.set(device, (votes.get(device) ?? 0) + 1);
+    if (leadsOut(device)) votes.set(device, (votes.get(device) ?? 0) + 1);
   }
   const most = Math.max(0, ...votes.values());
   const best = [...votes].filter(([, count]) => count === most).map(([device]) => device);
   return own !== undefined && (best.length === 0 || best.includes(own)) ? own : best[0];
 }
+
+const leadsOut = (device: string | undefined): device is string => device !== undefined && device !== '' && device !== 'lo';
 
 /** What the kernel would do, for an address that it was not asked about: the longest prefix wins. */
 function ways(routes: Facts['routes']): (address: number | undefined) => string | undefined {

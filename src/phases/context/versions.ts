@@ -1,6 +1,7 @@
 import semver from 'semver';
 import { componentVersions, filesOf, kubernetesVersions, type ComponentVersions } from '../../artifacts/catalogue.ts';
 import type { Architecture, Artefact } from '../../artifacts/types.ts';
+import { once } from '../../base/once.ts';
 import { artefactsOf } from '../../components/declare.ts';
 import { controlPlanes } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
@@ -64,9 +65,11 @@ export function keepingVersions(context: Context): Context {
 const eachHost = ({ cluster }: Observed, versions: (host: Host) => ComponentVersions): HostVersions =>
   Object.fromEntries(cluster.hosts.map((host) => [host.name, versions(host)]));
 
+const oldestEtcd = once((observed: Observed) => oldest(observed, 'etcd'));
+
 /** No older one than a member has already; than the oldest, where the host has none. */
 function etcdFor(observed: Observed, { name }: Host, wanted: string): string {
-  const has = runningOn(observed, name).versions.etcd ?? oldest(observed, 'etcd');
+  const has = runningOn(observed, name).versions.etcd ?? oldestEtcd(observed);
   return has !== undefined && semver.gt(has, wanted) ? has : wanted;
 }
 

@@ -17,7 +17,7 @@ const lasting: readonly Step['action']['kind'][] = ['directory', 'user', 'sysctl
  * host that lost all of it, though the cluster has its node. What the cluster file wants otherwise since, and what an installation has not got to
  * yet, is for apply.
  */
-export function isDrift(context: Context): (step: Step) => boolean {
+export function isDrift(context: Context): (step: Desired) => boolean {
   const lost = new Set(reinstalledHosts(context).map(({ name }) => name));
   return (step) => {
     if (lost.has(step.host)) return true;

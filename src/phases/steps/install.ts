@@ -3,7 +3,7 @@ import { filesOf } from '../../artifacts/catalogue.ts';
 import { declarations, versionsOn, type Declared } from '../../components/declare.ts';
 import { components } from '../../components/index.ts';
 import { BIN } from '../../components/topology.ts';
-import type { Component, FileSpec, Flag, Reference, UnitSpec } from '../../components/component.ts';
+import type { Component, Declaration, FileSpec, Flag, Reference, UnitSpec } from '../../components/component.ts';
 import type { Host } from '../../config/cluster.ts';
 import { digestOf, wantedDigest } from '../../engine/plan.ts';
 import { stepId, waiting, type Content, type Desired, type FileAction, type UnitAction } from '../../engine/step.ts';
@@ -78,9 +78,9 @@ function installationOf(context: Context, host: Host, { component, declaration }
       owner,
       ...(component.sharedPaths?.includes(path) ? { shared: true } : {}),
     });
-  for (const file of files) {
+  const contents = files.map((file) => ({ file, content: contentOf(context, file) }));
+  for (const { file, content } of contents) {
     const { path, mode = '0600', owner = 'root:root' } = file;
-    const content = contentOf(context, file);
     add(`file${path}`, `write ${path}`, {
       kind: 'file',
       path,
@@ -128,14 +128,14 @@ function installationOf(context: Context, host: Host, { component, declaration }
   }
   if (sysctls) add('sysctls', 'set kernel parameters', { kind: 'sysctl', settings: sysctls });
   if (!unit) return { host, component, inputs: steps, start: undefined };
-  const digestOfInputs = (of: 'process' | 'wish'): string => unitDigest(context, host, { component, declaration, of });
-  const [digest, wish] = [digestOfInputs('process'), digestOfInputs('wish')];
+  const unitText = unitRenderer(context, host, { component, unit });
+  const { digest, wish } = unitDigests(context, host, { declaration, text: unitText(''), contents });
   const file = (inputs: string): FileAction => ({
     kind: 'file',
     path: unit.path,
     mode: unit.mode ?? '0644',
     owner: 'root:root',
-    content: { text: renderUnit(context, host, { component, unit, inputs }) },
+    content: { text: unitText(inputs) },
   });
   const process = (inputs: string): UnitAction => ({
     kind: 'unit',
@@ -180,46 +180,56 @@ function contentOf(context: Context, { from }: FileSpec): Content {
   return { ref: from.ref, sha256: referenceState(context, from.ref).sha256 };
 }
 
+/** What a unit runs from, rendered. */
+interface Inputs {
+  declaration: Declaration;
+  /** Of the unit's own file, without a digest. */
+  text: string;
+  contents: readonly { file: FileSpec; content: Content }[];
+}
+
 /**
- * Digest of everything that the daemon reads when it starts and does not read again by itself; of a wish, without how often any of it was issued: that goes
- * up each time that a run is interrupted between issue and arrival.
+ * `digest`: of everything that the daemon reads when it starts and does not read again by itself; `wish`: the same without how often any of it was issued, which
+ * goes up each time that a run is interrupted between issue and arrival.
  */
-function unitDigest(context: Context, host: Host, { component, declaration, of }: Declared & { of: 'process' | 'wish' }): string {
-  const { unit, files = [], certificates = [], artefacts = [] } = declaration;
-  const issued = (generation: number): number[] => (of === 'process' ? [generation] : []);
-  // Hosts know the one that signs by the name of those that are accepted: it was the same until there could be two.
-  const referred = (ref: Reference): string =>
-    [ref.replace(/^signer:/, 'authority:'), ...issued(referenceState(context, ref).generation)].join(' ');
-  return digestOf({
-    unit: renderUnit(context, host, { component, unit: unit!, inputs: '' }),
-    files: files
-      .filter(({ reloaded }) => !reloaded)
-      .map(({ path, from }) => [path, 'template' in from ? context.render(from.template, from.data) : referred(from.ref)]),
-    ...(of === 'process' && isReplaced(context, unit!) ? { reads: unit!.reads!.map(referred) } : {}),
-    artefacts: artefacts.map((name) => [name, artefactVersion(context, host, name)]),
-    certificates: certificates
-      .filter(({ name }) => unit!.restartOnRenewal?.includes(name))
-      .map((certificate) => [certificate.name, ...issued(certificateState(context, host, certificate).generation)]),
-  });
+function unitDigests(context: Context, host: Host, { declaration, text, contents }: Inputs): { digest: string; wish: string } {
+  const { unit, certificates = [], artefacts = [] } = declaration;
+  const digestAs = (of: 'process' | 'wish'): string => {
+    const issued = (generation: number): number[] => (of === 'process' ? [generation] : []);
+    // Hosts know the one that signs by the name of those that are accepted: it was the same until there could be two.
+    const referred = (ref: Reference): string =>
+      [ref.replace(/^signer:/, 'authority:'), ...issued(referenceState(context, ref).generation)].join(' ');
+    return digestOf({
+      unit: text,
+      files: contents
+        .filter(({ file }) => !file.reloaded)
+        .map(({ file, content }) => [file.path, 'text' in content ? content.text : referred(content.ref as Reference)]),
+      ...(of === 'process' && isReplaced(context, unit!) ? { reads: unit!.reads!.map(referred) } : {}),
+      artefacts: artefacts.map((name) => [name, artefactVersion(context, host, name)]),
+      certificates: certificates
+        .filter(({ name }) => unit!.restartOnRenewal?.includes(name))
+        .map((certificate) => [certificate.name, ...issued(certificateState(context, host, certificate).generation)]),
+    });
+  };
+  return { digest: digestAs('process'), wish: digestAs('wish') };
 }
 
 /** Whether anything that the daemon reads was replaced since the cluster was made: until then nothing restarts for it. */
 const isReplaced = (context: Context, { reads = [] }: UnitSpec): boolean =>
   reads.some((ref) => referenceState(context, ref).generation > 1);
 
-function renderUnit(
+/** The text of a unit's file by the digest of its inputs. */
+function unitRenderer(
   context: Context,
   host: Host,
-  { component, unit, inputs }: { component: Component; unit: UnitSpec; inputs: string },
-): string {
+  { component, unit }: { component: Component; unit: UnitSpec },
+): (inputs: string) => string {
   const { kubernetes, kubelet } = versionsOn(context, host);
   const extra = context.cluster.components[component.name]?.args ?? {};
-  return context.render(unit.template, {
-    ...unit.data,
-    flags: withExtra(flagsFor(unit.flags ?? [], component.rollout === 'batches' ? kubelet : kubernetes), extra),
-    inputs,
-    replaced: isReplaced(context, unit),
-  });
+  const flags = withExtra(flagsFor(unit.flags ?? [], component.rollout === 'batches' ? kubelet : kubernetes), extra);
+  // No unit can have this character.
+  const around = context.render(unit.template, { ...unit.data, flags, inputs: '\0', replaced: isReplaced(context, unit) }).split('\0');
+  return (inputs) => around.join(inputs);
 }
 
 export function flagsFor(flags: readonly Flag[], kubernetesVersion: string): Flag[] {

@@ -32,12 +32,13 @@ async function measureNewHosts(context: Context, { runner, emit, stop, skipCheck
 
 /** Warns about what a person should know, and throws for what stands in the way. Skipped checks are named, so that no report hides them. */
 export function runPreflight(
-  { cluster, limit, facts, unadmitted, versions }: Context,
+  context: Context,
   { emit, skipCheck, network }: Pick<OpenCluster, 'emit' | 'skipCheck'> & { network?: Measured | undefined },
 ): void {
+  const { limit } = context;
   const checks = preflightChecks.filter(({ id }) => !skipCheck.includes(id));
   for (const id of skipCheck) emit({ code: 'warning', message: `the check ${id} is skipped, as asked for` });
-  const findings = judge(preflightContext({ cluster, facts, unadmitted, versions, network }), checks).filter(
+  const findings = judge(preflightContext(context, network), checks).filter(
     ({ hosts }) => limit === undefined || hosts.length === 0 || hosts.some((host) => limit.includes(host)),
   );
   for (const { severity, hosts, what, hint } of findings) {

@@ -25,7 +25,7 @@ function report(
   return networkReport(measured, {
     cluster: context.cluster,
     facts: context.facts,
-    findings: preflight(preflightContext({ ...context, network: measured }), [reachability]),
+    findings: preflight(preflightContext(context, measured), [reachability]),
     time: new Date('2026-11-21T12:00:00Z'),
     ms: 1234,
   });

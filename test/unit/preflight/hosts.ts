@@ -105,7 +105,7 @@ export function findings({ cluster = clusterOf(), facts = {}, without = [], netw
       .map((name) => [name, (facts[name] ?? ((same) => same))(healthy(name, hosts[name]))]),
   );
   const settled = normalise(cluster, gathered);
-  return preflight(preflightContext({ ...settled, versions: componentVersions(cluster.kubernetes.version), network })).map(
+  return preflight(preflightContext({ ...settled, versions: componentVersions(cluster.kubernetes.version) }, network)).map(
     ({ severity, check, hosts: names, what, hint }) => `${severity} ${check} [${names.join(' ')}] ${what} -> ${hint}`,
   );
 }
