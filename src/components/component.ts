@@ -147,8 +147,8 @@ export interface UnitSpec {
   flags?: readonly Flag[];
   /** Paths elsewhere that the daemon creates by itself: removed by reset unless they were there before. */
   creates?: readonly string[];
-  /** Default 0644: systemd warns of others at each reload. Those that the CIS benchmark looks at are 0600. */
-  mode?: string;
+  /** The CIS benchmark scores the mode of its file: see spec.hardening.privateUnits. */
+  scored?: true;
   /** Certificates that the daemon does not read again by itself: a new one restarts it. */
   restartOnRenewal?: readonly string[];
   /** What other components have files of, and this daemon reads when it starts. */

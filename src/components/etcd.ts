@@ -108,7 +108,7 @@ export const etcd: Component = {
       unit: {
         name: 'etcd.service',
         path: '/usr/lib/systemd/system/etcd.service',
-        mode: '0600',
+        scored: true,
         template: 'etcd/etcd.service.hbs',
         creates: [HAS_SERVED],
         data: { binary: `${BIN}/etcd`, data: DATA, awaitData: AWAIT_DATA, marker: HAS_SERVED, oomScore: oomScore(facts, 'server') },

@@ -114,7 +114,7 @@ export const kubeApiserver: Component = {
       unit: {
         name: 'kube-apiserver.service',
         path: `${UNITS}/kube-apiserver.service`,
-        mode: '0600',
+        scored: true,
         template: 'kube-apiserver/kube-apiserver.service.hbs',
         data: { binary: `${BIN}/kube-apiserver`, kubectl: KUBECTL, oomScore: oomScore(facts, 'server') },
         // It reads it again by itself, some time: another key may be used when all others are known to have it.

@@ -24,7 +24,7 @@ export const kubeControllerManager: Component = {
     unit: {
       name: 'kube-controller-manager.service',
       path: `${UNITS}/kube-controller-manager.service`,
-      mode: '0600',
+      scored: true,
       template: 'kube-controller-manager/kube-controller-manager.service.hbs',
       data: { binary: `${BIN}/kube-controller-manager`, giveLeaseBack: giveLeaseBack('kube-controller-manager') },
       reads: ['authority:kubernetes', 'document:service-account.key'],

@@ -19,7 +19,7 @@ export const kubeScheduler: Component = {
     unit: {
       name: 'kube-scheduler.service',
       path: `${UNITS}/kube-scheduler.service`,
-      mode: '0600',
+      scored: true,
       template: 'kube-scheduler/kube-scheduler.service.hbs',
       data: { binary: `${BIN}/kube-scheduler`, giveLeaseBack: giveLeaseBack('kube-scheduler') },
       reads: ['authority:kubernetes'],

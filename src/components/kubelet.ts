@@ -99,7 +99,7 @@ export const kubelet: Component = {
       unit: {
         name: 'kubelet.service',
         path: `${UNITS}/kubelet.service`,
-        mode: '0600',
+        scored: true,
         template: 'kubelet/kubelet.service.hbs',
         // The last one where logind has not read ours in time.
         creates: ['/var/log/pods', '/var/log/containers', '/usr/libexec/kubernetes', `${LOGIND}/99-kubelet.conf`],

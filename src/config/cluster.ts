@@ -29,6 +29,7 @@ export interface Cluster {
     /** Until what was started has to serve: an API server may have long requests to end first, and a kubelet waits for it. */
     timeoutSeconds: number;
   };
+  hardening: { privateUnits: boolean };
   /** Extra flags: components.NAME.args in the file. */
   components: Readonly<Record<string, { args: Readonly<Record<string, string>> }>>;
 }

@@ -321,6 +321,17 @@ const spec = z.strictObject({
     })
     .prefault({})
     .describe('How changes reach hosts that serve.'),
+  hardening: z
+    .strictObject({
+      privateUnits: z
+        .boolean()
+        .default(false)
+        .describe(
+          'The unit files of etcd, the control plane and the kubelet get mode 0600, which the CIS benchmark scores. They hold no secret, and systemd warns of that mode at each reload.',
+        ),
+    })
+    .prefault({})
+    .describe('What an audit may ask for beyond the defaults.'),
 });
 
 /** The cluster file, version 1: the one source of types, defaults, documentation and the JSON Schema. */

@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
@@ -179,7 +179,19 @@ nsenter --net --target "$pid" unshare --mount sh -ec 'mount --bind /run/resolv.c
     await lab.kubectl('delete secret marker');
   });
 
-  test('satisfies every scored row of the hardening guide on the control plane and on a worker', async () => {
+  test('has units of which systemd does not warn', async () => {
+    expect(await lab.everywhere('journalctl -q -b -o cat _PID=1 | grep world-inaccessible || :')).toEqual({
+      'cp-1': '',
+      'w-1': '',
+      'w-2': '',
+    });
+  });
+
+  test('satisfies every scored row of the hardening guide on the control plane and on a worker, with private units that restart nothing', async () => {
+    const before = await lab.everywhere(STARTS);
+    await appendFile(join(lab.directory, 'cluster.yaml'), '  hardening: { privateUnits: true }\n');
+    await lab.ok('apply', '--yes');
+    expect(await lab.everywhere(STARTS)).toEqual(before);
     expect(await hardeningOfControlPlane((command) => lab.on('cp-1', command))).toEqual([]);
     expect(await hardeningOfWorker((command) => lab.on('w-1', command))).toEqual([]);
   });
@@ -225,7 +237,7 @@ cat /sys/fs/cgroup/memory/kubepods/memory.limit_in_bytes /sys/fs/cgroup/kubepods
 
   test('has its tools for root, and images that stay on every node', async () => {
     expect(await lab.on('cp-1', 'kubectl get nodes -o name && etcdctl endpoint health 2>&1')).toMatch(/node\/cp-1[^]*is healthy/);
-    expect(await lab.on('w-1', 'ls /usr/local/bin; crictl images -o json')).toMatch(/^crictl\n[^]*"id"/);
+    expect(await lab.on('w-1', 'ls /usr/local/bin; crictl images -o json 2>&1')).toMatch(/^crictl\n\{[^]*"id"/);
     const pinned = await lab.on('w-1', `/opt/slipway/bin/ctr -n k8s.io images ls -q 'labels."io.cri-containerd.pinned"==pinned'`);
     for (const name of ['pause', 'coredns']) expect(pinned).toContain(`/${name}:`);
   });

@@ -133,7 +133,7 @@ function installationOf(context: Context, host: Host, { component, declaration }
   const file = (inputs: string): FileAction => ({
     kind: 'file',
     path: unit.path,
-    mode: unit.mode ?? '0644',
+    mode: unit.scored && context.cluster.hardening.privateUnits ? '0600' : '0644',
     owner: 'root:root',
     content: { text: unitText(inputs) },
   });

@@ -42,6 +42,7 @@ describe('a valid file', () => {
         addons: { coredns: true, metricsServer: false, manifests: [] },
         components: {},
         rollout: { maxUnavailable: '10%', timeoutSeconds: 180 },
+        hardening: { privateUnits: false },
       },
     });
   });
@@ -129,6 +130,7 @@ describe('a valid file', () => {
       artifacts: { source: { bundle: join(fixtures, 'bundles/slipway.tar') }, overrides: {}, verifySignatures: false },
       addons: { coredns: false, metricsServer: true, manifests: [join(fixtures, 'manifests'), '/srv/extra.yaml'] },
       rollout: { maxUnavailable: 2, timeoutSeconds: 180 },
+      hardening: { privateUnits: false },
       components: {
         kubelet: { args: { 'max-pods': '120', v: '4' } },
         'kube-apiserver': { args: { 'audit-log-version': '1.10', profiling: 'false', 'feature-gates': 'A=true,B=false' } },
