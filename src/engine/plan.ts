@@ -1,4 +1,4 @@
-import { createHash, hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { bug } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
 import { reasonFor } from './actions/index.ts';
@@ -131,7 +131,7 @@ function stepOf({ desired, phase, reason }: Due, needs: readonly StepId[]): Step
 
 /** sha256 of its JSON. That of a list is never there as a whole: the steps for hundreds of hosts are tens of megabytes. */
 export function digestOf(value: unknown): string {
-  if (!Array.isArray(value)) return hash('sha256', JSON.stringify(value));
+  if (!Array.isArray(value)) return createHash('sha256').update(JSON.stringify(value)).digest('hex');
   const sum = createHash('sha256').update('[');
   for (const [i, each] of value.entries()) sum.update(`${i === 0 ? '' : ','}${JSON.stringify(each)}`);
   return sum.update(']').digest('hex');
