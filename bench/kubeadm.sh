@@ -57,8 +57,8 @@ render() {
   kubeconfig "$root/etc/kubernetes/proxy.conf" "https://$control_plane:6443" "$name-proxy"
   kubeconfig "$root/etc/kubernetes/flannel.conf" "https://$control_plane:6443" "$name-flannel"
   # Whoever joins believes the authority, and shows the token.
-  kubeconfig "$root/etc/kubernetes/discovery.conf" "https://$control_plane:6443" "$name-proxy"
-  sed -i -e '/^users:/,$d' -e 's/, user: default//' "$root/etc/kubernetes/discovery.conf"
+  printf 'apiVersion: v1\nkind: Config\nclusters: [{ name: "", cluster: { server: "https://%s:6443", certificate-authority-data: %s } }]\n' \
+    "$control_plane" "$(base64 -w 0 "$pki/ca.crt")" >"$root/etc/kubernetes/discovery.conf"
 }
 
 prepare='set -eu
@@ -72,14 +72,14 @@ arrived containerd
 systemctl start containerd forwarding'
 first='
 import pause etcd kube-apiserver kube-controller-manager kube-scheduler
-kubeadm init --config /etc/kubernetes/init.yaml --skip-phases preflight,addon/kube-proxy >/run/oracle.kubeadm 2>&1 || { cat /run/oracle.kubeadm; exit 1; }'
+kubeadm init --config /etc/kubernetes/init.yaml --skip-phases preflight,addon/kube-proxy >/run/oracle.kubeadm 2>&1 || { cat /run/oracle.kubeadm >&2; exit 1; }'
 # kubeadm would look for the API server every five seconds.
 further='
 import pause
 import coredns &
 arrived node
 arrived go
-kubeadm join --config /etc/kubernetes/join.yaml --skip-phases preflight >/run/oracle.kubeadm 2>&1 || { cat /run/oracle.kubeadm; exit 1; }
+kubeadm join --config /etc/kubernetes/join.yaml --skip-phases preflight >/run/oracle.kubeadm 2>&1 || { cat /run/oracle.kubeadm >&2; exit 1; }
 systemctl start --no-block flanneld kube-proxy
 wait'
 kubectl='kubectl --kubeconfig /etc/kubernetes/admin.conf'
