@@ -309,6 +309,10 @@ cat /sys/fs/cgroup/memory/kubepods/memory.limit_in_bytes /sys/fs/cgroup/kubepods
     expect(movedUnits(started, await lab.everywhere(STARTS), expected)).toEqual(expected);
     // The interface's 1400 less 50 for vxlan.
     expect(await lab.on('w-1', 'cat /run/flannel/subnet.env')).toContain('FLANNEL_MTU=1350');
+    // Its gate has started a pod before and after, and left none.
+    const tried = "journalctl -u containerd | grep -c 'RunPodSandbox for .*slipway-gate.* returns sandbox id'";
+    expect(Number(await lab.on('w-1', tried))).toBeGreaterThanOrEqual(2);
+    await lab.on('w-1', `timeout 120 sh -c 'while crictl pods --quiet --name slipway-gate | grep .; do sleep 1; done'`);
     expect((await lab.slipway('plan', '--detailed-exitcode')).exitCode).toBe(0);
   });
 

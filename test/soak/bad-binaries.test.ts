@@ -75,6 +75,7 @@ describe('a change after which the runtime or the network of a node does not wor
   test.each([
     ['containerd', 'ends at once', { 'log-level': 'nonsense' }],
     ['containerd', 'is where nobody looks for it', { address: '/run/containerd/other.sock' }],
+    ['containerd', 'answers, and finds no CNI plugins for a new pod', { config: '/dev/null' }],
     ['flanneld', 'ends at once', { iface: 'nonsense0' }],
   ])('%s %s', async (name, _, args) => {
     const text = await readFile(file, 'utf8');

@@ -1,3 +1,5 @@
+import { appendFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { difference, FINGERPRINT } from '../helpers/fingerprint.ts';
@@ -82,6 +84,15 @@ describe('a cluster with a node that is a virtual machine', () => {
   test('has links of pods that NetworkManager leaves alone', async () => {
     const links = await lab.on('w-1', 'nmcli --terse --fields DEVICE,STATE device');
     expect(links.split('\n')).toEqual(expect.arrayContaining(['cni0:unmanaged', 'flannel.1:unmanaged']));
+  });
+
+  test('starts a pod in a slice of systemd at the gate of a change of its runtime', async () => {
+    await appendFile(join(lab.directory, 'cluster.yaml'), '  components: { containerd: { args: { log-level: info } } }\n');
+    await lab.ok('apply', '--yes');
+    expect(await lab.on('w-1', "journalctl -u containerd | grep -c 'RunPodSandbox for .*slipway-gate.* returns sandbox id'")).toMatch(
+      /^[2-9]$/,
+    );
+    expect(await lab.on('w-1', 'crictl pods --quiet --name slipway-gate')).toBe('');
   });
 
   test('gives the machine back as it was', async () => {

@@ -92,6 +92,9 @@ export const beforeTurn = (context: Context, host: Host): readonly StepId[] | un
 /** Whether something that serves is restarted on a node. */
 export const hasTurn = (context: Context, host: Host): boolean => turnsOf(context).has(host);
 
+/** What that is. */
+export const restartedInTurn = (context: Context, host: Host): readonly Component[] => turnsOf(context).get(host)?.restarted ?? [];
+
 function controlPlanesServe(context: Context): StepId[] {
   const observer = observerOf(context);
   return [

@@ -1,16 +1,19 @@
+import { imageReference } from '../../artifacts/catalogue.ts';
 import { HTTP_GET } from '../../base/http-get.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import { quote, sh } from '../../base/quote.ts';
+import { containerd, containerdPlace } from '../../components/containerd.ts';
 import { declarations } from '../../components/declare.ts';
+import { flanneld } from '../../components/flanneld.ts';
 import { KUBELET_IDENTITY, KUBELET_KUBECONFIG } from '../../components/kubelet.ts';
-import { isControlPlane } from '../../components/topology.ts';
+import { BIN, isControlPlane } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { KEPT, OPT } from '../../engine/state.ts';
 import type { Desired } from '../../engine/step.ts';
 import type { Context } from '../context/context.ts';
 import { artefactVersion } from '../deliver-artifacts.ts';
 import { untilDone } from '../steps/manifests.ts';
-import { hasTurn, nodeChange } from './batches.ts';
+import { hasTurn, nodeChange, restartedInTurn } from './batches.ts';
 import { RESTARTS, running } from './turn.ts';
 
 /** A node asks the API with it how it is. Workers get it when they have their first turn. */
@@ -39,12 +42,15 @@ export function nodeGate(context: Context, host: Host): Pick<Desired, 'summary' 
       : [],
   );
   const ask = asking(context, host);
+  const trial = podTrial(context, host);
   return {
     summary: 'wait until its units are up, and the API finds the node and its pods as ready as before',
     action: {
       kind: 'wait',
-      before: `${ask}\n${NOTE}`,
-      condition: [HTTP_GET, ...units.map(running), ...answers, ask, scriptOf('phases/node-as-before', { BEFORE })].join('\n'),
+      before: [ask, NOTE, ...trial.before].join('\n'),
+      condition: [HTTP_GET, ...units.map(running), ...answers, ask, scriptOf('phases/node-as-before', { BEFORE }), ...trial.condition].join(
+        '\n',
+      ),
       timeoutSeconds: context.cluster.rollout.timeoutSeconds,
       units,
       restarts: RESTARTS,
@@ -56,6 +62,25 @@ export function nodeGate(context: Context, host: Host): Pick<Desired, 'summary' 
 
 /** What was ready before the change, as lines of `s_seen`. */
 const BEFORE = `${KEPT}/ready`;
+
+/** Where the turn changes what pods are started with: a node that could start one before can do so after it. Lines of shell, for `before` and the condition. */
+function podTrial(context: Context, host: Host): { before: string[]; condition: string[] } {
+  if (!restartedInTurn(context, host).some((component) => [containerd, flanneld].includes(component))) return { before: [], condition: [] };
+  const facts = context.facts[host.name]!;
+  const trying = scriptOf('phases/starts-pod', {
+    CRICTL: `${BIN}/crictl`,
+    SOCKET: containerdPlace(facts).socket,
+    PAUSE: imageReference('image-pause', artefactVersion(context, host, 'image-pause')),
+    CGROUP: facts.kernelFeatures.cgroup === 2 ? '/kubepods.slice' : '/kubepods',
+  });
+  return {
+    before: [trying, `! s_starts_pod 2>/dev/null || echo 'well runtime' >>${BEFORE}`],
+    condition: [
+      trying,
+      `! grep -qx 'well runtime' ${BEFORE} || s_said=$(s_starts_pod 2>&1) || s_not_yet "it could start a pod before, and cannot: $s_said"`,
+    ],
+  };
+}
 
 /** `well` or `ill`, and what. */
 const readiness = (what: string): string => `{{if eq .status "True"}}well{{else}}ill{{end}} ${what}{{"\\n"}}`;
