@@ -97,3 +97,6 @@ export const tlsCipherSuites: readonly string[] = [
   'TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305',
   'TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305',
 ];
+
+/** Whether an interface of this name is one that flannel, the CNI bridge or kube-proxy makes. */
+export const isOfPodNetwork = (name: string): boolean => /^(cni0|flannel[.\w-]*|kube-(ipvs0|dummy-if)|veth.*)$/.test(name);

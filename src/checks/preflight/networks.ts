@@ -1,11 +1,8 @@
-import { apiServiceAddress } from '../../components/topology.ts';
+import { apiServiceAddress, isOfPodNetwork } from '../../components/topology.ts';
 import { contains, overlaps, parseNetwork } from '../../config/addresses.ts';
 import type { Cluster } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { finding, isOurs, perHost, type PreflightCheck, type PreflightFinding } from './preflight.ts';
-
-/** Interfaces that flannel, the CNI bridge and kube-proxy make. */
-const made = /^(cni0|flannel[.\w-]*|kube-(ipvs0|dummy-if)|veth.*)$/;
 
 /** Pods and Services take their networks from everything else: what has an address there is out of their reach, or takes their packets. */
 export const networks: PreflightCheck = {
@@ -49,7 +46,7 @@ function collisions({ field, cidr, host, facts, nodes }: Question): PreflightFin
 
   const left = ours
     ? []
-    : facts.interfaces.filter((one) => made.test(one.name) && one.addresses.some(({ address }) => contains(cidr, address)));
+    : facts.interfaces.filter((one) => isOfPodNetwork(one.name) && one.addresses.some(({ address }) => contains(cidr, address)));
   if (left.length > 0)
     return left.map(({ name }) =>
       finding('error', host, {
@@ -59,7 +56,9 @@ function collisions({ field, cidr, host, facts, nodes }: Question): PreflightFin
     );
 
   const own = facts.interfaces.flatMap(({ name, addresses }) =>
-    ours && made.test(name) ? [] : addresses.filter(({ address }) => contains(cidr, address)).map(({ address }) => ({ name, address })),
+    ours && isOfPodNetwork(name)
+      ? []
+      : addresses.filter(({ address }) => contains(cidr, address)).map(({ address }) => ({ name, address })),
   );
   if (own.length > 0) return own.map(({ name, address }) => error(`its own address ${address} (${name})`));
 
@@ -70,7 +69,7 @@ function collisions({ field, cidr, host, facts, nodes }: Question): PreflightFin
   const routes = facts.routes.filter(({ destination, device, via }) => {
     if (destination === 'default' || parseNetwork(destination) === undefined || !overlaps(cidr, destination)) return false;
     // Of a cluster that is already there: flannel's routes lead over its interface, or (host-gw) over another node.
-    return !(ours && (made.test(device) || (via !== undefined && nodes.has(via))));
+    return !(ours && (isOfPodNetwork(device) || (via !== undefined && nodes.has(via))));
   });
   return routes.map(({ destination, device }) => {
     const where = `its route to ${destination}${device === '' ? '' : ` (${device})`}`;

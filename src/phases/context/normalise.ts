@@ -1,3 +1,4 @@
+import { isOfPodNetwork } from '../../components/topology.ts';
 import { contains, has, isIPv4, networkOf, parseAddress, parseNetwork, rangeOf } from '../../config/addresses.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { nodeNameComplaint } from '../../config/syntax.ts';
@@ -140,11 +141,13 @@ interface Place {
  */
 function interfaceOf(host: Host, { facts, places }: { facts: Facts; places: readonly Place[] }): string | undefined {
   const own = facts.interfaces.find(({ addresses }) => addresses.some(({ address }) => address === host.privateAddress))?.name;
+  // A node has one route to the pods of each other node, and none of them leads to a node.
+  const routes = facts.routes.filter(({ device }) => device === own || !isOfPodNetwork(device));
   // Most hosts have no other way out.
-  const devices = [...facts.routes, ...Object.values(facts.routesTo)].map((route) => route?.device);
+  const devices = [...routes, ...Object.values(facts.routesTo)].map((route) => route?.device);
   if (own !== undefined && devices.every((device) => device === own || !leadsOut(device))) return own;
   const votes = new Map<string, number>();
-  const way = ways(facts.routes);
+  const way = ways(routes);
   for (const { name, address, number } of places) {
     if (name === host.name) continue;
     const device = facts.routesTo[address]?.device ?? way(number);

@@ -206,6 +206,11 @@ describe('interfaces', () => {
     );
   });
 
+  test('are never those of the pod network, whatever a route over them covers', () => {
+    const routes = [{ destination: '10.0.0.16/28', via: undefined, device: 'flannel.1', source: undefined }, ...own.routes];
+    expect(device({ ...own, routesTo: {}, routes })).toBe('eth0');
+  });
+
   test('of a host that is alone are the one with its private address', () => {
     const alone = { ...clusterOf(), hosts: [clusterOf().hosts[0]!] };
     expect(normalise(alone, { 'cp-1': { ...own, routesTo: {} } }).cluster.hosts[0]!.interface).toBe('eth0');
