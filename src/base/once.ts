@@ -8,7 +8,7 @@ export function once<K extends object, T>(compute: (of: K) => T): (of: K) => T {
   };
 }
 
-/** The same for texts, of which a program has few. */
+/** The same for texts. All are kept until the program ends: for those that many hosts have in common. */
 export function oncePerText<T>(compute: (text: string) => T): (text: string) => T {
   const known = new Map<string, { value: T }>();
   return (text) => {
