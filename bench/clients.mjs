@@ -14,6 +14,8 @@ kind: Deployment
 metadata: { name: ${name} }
 spec:
   replicas: 2
+  # Never: nobody opens gates before the clients start, and a snapshot may be old by then.
+  progressDeadlineSeconds: 2147483647
   selector: { matchLabels: { app: ${name} } }
   template:
     metadata:

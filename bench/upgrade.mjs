@@ -69,8 +69,8 @@ try {
 
   const rows = [];
   for (const [what, upgrade] of [
-    ['by hand', (to) => byHand(binaries[to])],
     ['slipway upgrade', (to) => quiet`${slipway} upgrade --to ${to} --yes -f ${clusterFile}`],
+    ['by hand', (to) => byHand(binaries[to])],
   ]) {
     await installed();
     for (const to of rungs) {

@@ -1,7 +1,7 @@
 import { imageReference } from '../../artifacts/catalogue.ts';
 import { HTTP_GET } from '../../base/http-get.ts';
 import { scriptOf } from '../../base/scripts.ts';
-import { quote, sh } from '../../base/quote.ts';
+import { quote, sh, type Shell } from '../../base/quote.ts';
 import { containerd, containerdPlace } from '../../components/containerd.ts';
 import { declarations } from '../../components/declare.ts';
 import { flanneld } from '../../components/flanneld.ts';
@@ -42,15 +42,14 @@ export function nodeGate(context: Context, host: Host): Pick<Desired, 'summary' 
       : [],
   );
   const ask = asking(context, host);
+  const asBefore = scriptOf('phases/node-as-before', { BEFORE });
   const trial = podTrial(context, host);
   return {
     summary: 'wait until its units are up, and the API finds the node and its pods as ready as before',
     action: {
       kind: 'wait',
       before: [ask, NOTE, ...trial.before].join('\n'),
-      condition: [HTTP_GET, ...units.map(running), ...answers, ask, scriptOf('phases/node-as-before', { BEFORE }), ...trial.condition].join(
-        '\n',
-      ),
+      condition: [HTTP_GET, ...units.map(running), ...answers, ask, asBefore, ...trial.condition].join('\n'),
       timeoutSeconds: context.cluster.rollout.timeoutSeconds,
       units,
       restarts: RESTARTS,
@@ -60,11 +59,11 @@ export function nodeGate(context: Context, host: Host): Pick<Desired, 'summary' 
   };
 }
 
-/** What was ready before the change, as lines of `s_seen`. */
+/** What was ready before the change, as lines of `s_seen`, and `well runtime` where a pod could be started. */
 const BEFORE = `${KEPT}/ready`;
 
 /** Where the turn changes what pods are started with: a node that could start one before can do so after it. Lines of shell, for `before` and the condition. */
-function podTrial(context: Context, host: Host): { before: string[]; condition: string[] } {
+function podTrial(context: Context, host: Host): { before: Shell[]; condition: Shell[] } {
   if (!restartedInTurn(context, host).some((component) => [containerd, flanneld].includes(component))) return { before: [], condition: [] };
   const facts = context.facts[host.name]!;
   const trying = scriptOf('phases/starts-pod', {
