@@ -11,7 +11,8 @@ import type { TestLab } from './lab.ts';
 
 /** Of upstream's conformance specs those that take seconds, and need no image but those that every node has: by a part of their names. */
 export const QUICK_SPECS = [
-  'Discovery',
+  'api-machinery] Discovery',
+  'AggregatedDiscovery',
   'FieldValidation',
   'Watchers should be able',
   'Watchers should receive events',
