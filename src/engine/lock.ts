@@ -2,6 +2,7 @@ import { SlipwayError } from '../base/errors.ts';
 import type { Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import type { Runner, Session } from '../remote/runner.ts';
+import { INCOMING } from './actions/artefact.ts';
 import { RUN, VAR, type HostState } from './state.ts';
 
 /** Seconds without a heartbeat after which a host gives its lock up. */
@@ -57,9 +58,9 @@ const locked = (host: string, holder: string): SlipwayError =>
   });
 
 /**
- * Takes the host's lock and keeps it until `release`, until this program ends, or until 60 s after its last heartbeat. A holder that has missed
- * a heartbeat is waited for: most likely it is our own run of a moment ago, whose connection broke without the host's knowing.
- * What a lost run may have left running is ended first; package managers are waited for.
+ * Takes the host's lock and keeps it until `release`, until this program ends, or until 60 s after its last heartbeat unless an archive
+ * is still arriving. A holder that has missed a heartbeat is waited for: most likely it is our own run of a moment ago, whose connection
+ * broke without the host's knowing. What a lost run may have left running is ended first; package managers are waited for.
  *
  * @throws SlipwayError LOCKED (category locked) naming the holder.
  */
@@ -97,5 +98,5 @@ export async function takeLock(runner: Runner, info: LockInfo): Promise<HostLock
 
 function lockScript({ run, operator, verb, since }: LockInfo): Shell {
   const HOLDER = `${operator} runs "${verb}" since ${since}`;
-  return `s_stamp() { ${stampScript}; }\n${scriptOf('engine/lock', { ID: run, HOLDER, GIVE_UP, SILENT, RUN, VAR })}`;
+  return `s_stamp() { ${stampScript}; }\n${scriptOf('engine/lock', { ID: run, HOLDER, GIVE_UP, SILENT, RUN, VAR, INCOMING })}`;
 }

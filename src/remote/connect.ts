@@ -11,7 +11,7 @@ export interface ConnectOptions {
   prompts?: Prompts | undefined;
   signal?: AbortSignal | undefined;
   log?: ((entry: RemoteLogEntry) => void) | undefined;
-  /** Default: every 10 s, lost after 3 without an answer. */
+  /** Default: every 10 s, lost after 3 during which the host has said nothing. */
   keepalive?: { intervalMs: number; count: number } | undefined;
 }
 

@@ -113,7 +113,7 @@ async function dialOnce(target: Target, options: DialOptions, progress: { handsh
       sock,
       readyTimeout: 0, // ours counts
       keepaliveInterval: options.keepalive.intervalMs,
-      keepaliveCountMax: options.keepalive.count,
+      keepaliveCountMax: Infinity, // ours counts: see whenSilent
       algorithms: { ...usualAlgorithms, ...target.algorithms, serverHostKey: hostKey.algorithms } as never,
       hostVerifier: (key: Buffer, verified: (ok: boolean) => void) => {
         // Keys are exchanged anew from time to time, and the server shows its key again.
@@ -140,7 +140,7 @@ async function dialOnce(target: Target, options: DialOptions, progress: { handsh
       throw auth.failure() ?? handshakeError(target, error, auth);
     });
     await Promise.race([failed, loggedIn]);
-    return link(target, ssh, { socket: sock, via: options.via });
+    return link(target, ssh, { ...options, socket: sock });
   } catch (error) {
     socket?.on('error', () => {});
     socket?.destroy();
@@ -184,7 +184,7 @@ async function forwarded(target: Target, via: Link, failed: Promise<never>): Pro
   }
 }
 
-function link(target: Target, ssh: NodeSSH, { socket, via }: { socket: Duplex; via: Link | undefined }): Link {
+function link(target: Target, ssh: NodeSSH, { socket, via, keepalive }: DialOptions & { socket: Duplex }): Link {
   const client = ssh.connection!;
   const listeners: ((error: SlipwayError) => void)[] = [];
   let gone: SlipwayError | undefined;
@@ -198,6 +198,7 @@ function link(target: Target, ssh: NodeSSH, { socket, via }: { socket: Duplex; v
   client.on('close', () => lose());
   client.on('end', () => lose());
   via?.onLost(lose);
+  whenSilent(socket, keepalive, () => lose(new Error('Keepalive timeout')));
 
   return {
     target,
@@ -241,6 +242,20 @@ function link(target: Target, ssh: NodeSSH, { socket, via }: { socket: Duplex; v
         ssh.dispose();
       }),
   };
+}
+
+/**
+ * Calls back when nothing has come for more than `count` intervals. Every byte counts, as for OpenSSH's ServerAliveCountMax. ssh2 counts the answers to its
+ * keepalives alone, which on a slow link wait for minutes behind the archive that the host is taking.
+ */
+function whenSilent(socket: Duplex, { intervalMs, count }: DialOptions['keepalive'], silent: () => void): void {
+  let intervals = 0;
+  const timer = setInterval(() => ++intervals > count && silent(), intervalMs).unref();
+  socket.on('data', () => {
+    intervals = 0;
+    timer.refresh();
+  });
+  socket.once('close', () => clearInterval(timer));
 }
 
 interface Stopwatch {

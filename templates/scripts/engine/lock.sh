@@ -36,7 +36,13 @@ exec 8>&-
 rm -f "$RUN"/running/* "$RUN"/input.* "$RUN/stop"
 
 printf 'locked %s\n' "$(s_stamp)"
-while word=$(timeout "$GIVE_UP" sh -c 'read -r word && echo "$word"'); do
+# On a slow link lines wait for minutes behind an archive that is being sent. While that grows in INCOMING, the run is there.
+next_word() {
+  until timeout "$GIVE_UP" sh -c 'read -r word && echo "$word"'; do
+    [ $? = 124 ] && find "$INCOMING" -name .archive -newermt "-$SILENT seconds" 2>/dev/null | grep -q . || return 1
+  done
+}
+while word=$(next_word); do
   [ "$word" != stop ] || : >"$RUN/stop"
   : >"$RUN/beat"
 done

@@ -101,6 +101,13 @@ describe('a connection that goes', () => {
     expect(await failure(done)).toMatchObject(lost);
   });
 
+  test('is not one whose keepalives wait behind a payload on a slow line', async () => {
+    const runner = await throughProxy({ keepalive: { intervalMs: 500, count: 3 } });
+    // sshd's window of 2 MiB is four seconds of this line.
+    proxy!.limit(500_000);
+    expect((await runner.run('wc -c', { stdin: randomBytes(2_500_000) })).stdout.trim()).toBe('2500000');
+  });
+
   test('while a payload is sent ends the script before it has read all', async () => {
     const runner = await throughProxy();
     const file = join(sshd.directory, 'partial');

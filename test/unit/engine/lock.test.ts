@@ -1,9 +1,11 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { INCOMING } from '../../../src/engine/actions/artefact.ts';
 import { takeLock } from '../../../src/engine/lock.ts';
 import { RUN, VAR } from '../../../src/engine/state.ts';
 import type { RunResult, Runner } from '../../../src/remote/runner.ts';
@@ -19,16 +21,19 @@ afterEach(() => {
   rmSync(root, { recursive: true });
 });
 
-/** This machine as a host, with the host's directories moved below a temporary one. */
+/** This machine as a host, with the host's directories moved below a temporary one, and less patience than a heartbeat takes. */
 const runner = {
   host: 'h',
   open(script: string, { onLine }: { onLine: (line: string) => void }) {
-    const child = spawn('sh', ['-c', script.replaceAll(RUN, join(root, 'run')).replaceAll(VAR, join(root, 'var'))]);
+    const moved = script.replaceAll(RUN, join(root, 'run')).replaceAll(VAR, join(root, 'var')).replaceAll(INCOMING, join(root, 'incoming'));
+    const child = spawn('sh', ['-c', moved.replace(/^GIVE_UP=.*/m, 'GIVE_UP=0.1')]);
     createInterface({ input: child.stdout }).on('line', onLine);
     const done = new Promise<RunResult>((resolve) => child.on('close', (code) => resolve({ code: code ?? 255, stdout: '', stderr: '' })));
     return { done, writeLine: (line: string) => child.stdin.write(`${line}\n`), end: () => child.stdin.end() };
   },
 } as unknown as Runner;
+
+const info = { run: 'r', operator: 'o@m', verb: 'apply', since: '2026-01-01T00:00:00Z' };
 
 /** Field 22 of proc_pid_stat(5). */
 const startOf = (pid: number): string => readFileSync(`/proc/${pid}/stat`, 'utf8').split(' ')[21]!;
@@ -36,7 +41,7 @@ const startOf = (pid: number): string => readFileSync(`/proc/${pid}/stat`, 'utf8
 async function lockWithRecord(record: string): Promise<void> {
   mkdirSync(join(root, 'run/running'), { recursive: true });
   writeFileSync(join(root, 'run/running/1'), `${record}\n`);
-  const lock = await takeLock(runner, { run: 'r', operator: 'o@m', verb: 'apply', since: '2026-01-01T00:00:00Z' });
+  const lock = await takeLock(runner, info);
   await lock.release();
 }
 
@@ -52,4 +57,18 @@ test('spares a package manager, and a process of somebody else that has the numb
   // Signals of one sender come in their order: had the others been sent, this one would not be what ended it.
   left.kill('SIGUSR1');
   expect(await new Promise((resolve) => left.on('exit', (_, signal) => resolve(signal)))).toBe('SIGUSR1');
+});
+
+test('is kept without heartbeats while an archive arrives, and lapses when that has stopped', async () => {
+  const archive = join(root, 'incoming/kubelet-1/.archive');
+  mkdirSync(join(archive, '..'), { recursive: true });
+  writeFileSync(archive, 'some');
+  const lock = await takeLock(runner, info);
+  const isHeld = (): boolean => existsSync(join(root, 'run/token'));
+  // Five times its patience.
+  await delay(500);
+  expect(isHeld()).toBe(true);
+  utimesSync(archive, 0, 0);
+  while (isHeld()) await delay(10);
+  await lock.release();
 });
