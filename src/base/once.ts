@@ -17,3 +17,31 @@ export function oncePerText<T>(compute: (text: string) => T): (text: string) => 
     return found.value;
   };
 }
+
+/** How many values `onceForEqual` compares with: a host has up to so many files from one template. */
+const RECENT = 4;
+
+/**
+ * The same for plain data that never changes, and that one host after the other comes with: what is equal to one of the last few is not computed again.
+ * Keys in another order are other data, and so is any object of a class.
+ */
+export function onceForEqual<K, T>(compute: (of: K) => T): (of: K) => T {
+  const recent: { of: K; value: T }[] = [];
+  return (of) => {
+    const at = recent.findIndex((known) => isEqual(known.of, of));
+    const found = at < 0 ? { of, value: compute(of) } : recent.splice(at, 1)[0]!;
+    if (recent.unshift(found) > RECENT) recent.pop();
+    return found.value;
+  };
+}
+
+function isEqual(a: unknown, b: unknown): boolean {
+  if (Object.is(a, b)) return true;
+  if (Array.isArray(a)) return Array.isArray(b) && a.length === b.length && a.every((item, i) => isEqual(item, b[i]));
+  if (!isPlain(a) || !isPlain(b)) return false;
+  const keys = Object.keys(a);
+  return isEqual(keys, Object.keys(b)) && keys.every((key) => isEqual(a[key], b[key]));
+}
+
+const isPlain = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;

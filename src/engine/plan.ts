@@ -1,6 +1,7 @@
-import { createHash } from 'node:crypto';
 import { bug } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
+import { once } from '../base/once.ts';
+import { sha256 } from './actions/file.ts';
 import { reasonFor } from './actions/index.ts';
 import { refuseCircles } from './order.ts';
 import type { Phase, Work } from './phase.ts';
@@ -9,7 +10,7 @@ import { OPERATOR, type Desired, type Step, type StepId } from './step.ts';
 
 /** What will happen, as data: the same list is printed, confirmed, saved and run. */
 export interface Plan {
-  /** sha256 over the steps: equal plans have equal digests. */
+  /** sha256 over the steps: equal plans have equal digests. Computed when it is first read: the steps for hundreds of hosts are tens of megabytes. */
   digest: string;
   /** Those that have steps, in order. */
   phases: readonly Pick<Phase<never>, 'id' | 'title'>[];
@@ -52,7 +53,13 @@ export function makePlan<C>({ phases, skip = [], only }: Work<C>, context: C, st
   const steps = changesTogether([...planned.values()].map((one) => stepOf(one, needed(one.desired))));
   refuseCircles(steps);
   const busy = phases.filter((phase) => steps.some((step) => step.phase === phase.id)).map(({ id, title }) => ({ id, title }));
-  return { digest: digestOf(steps), phases: busy, steps };
+  return {
+    get digest() {
+      return digestOfSteps(steps);
+    },
+    phases: busy,
+    steps,
+  };
 }
 
 /** Throws BUG when two steps have one name, or a step needs what no phase wants. */
@@ -93,7 +100,7 @@ function needsAmong(planned: ReadonlyMap<StepId, Due>, wanted: ReadonlyMap<StepI
  * it can be.
  */
 function changesTogether(steps: readonly Step[]): Step[] {
-  const changes = groupBy(steps, ({ change = '' }) => change);
+  const changes = groupBy(steps, ({ change }) => change);
   return steps.flatMap((step) => {
     if (step.change === undefined) return [step];
     const change = changes.get(step.change)!;
@@ -129,13 +136,10 @@ function stepOf({ desired, phase, reason }: Due, needs: readonly StepId[]): Step
   return Object.assign(step, { phase, reason, lane: desired.lane ?? 'main', needs }, onlyIfAny && { accompanies: true as const });
 }
 
-/** sha256 of its JSON. That of a list is never there as a whole: the steps for hundreds of hosts are tens of megabytes. */
-export function digestOf(value: unknown): string {
-  if (!Array.isArray(value)) return createHash('sha256').update(JSON.stringify(value)).digest('hex');
-  const sum = createHash('sha256').update('[');
-  for (const [i, each] of value.entries()) sum.update(`${i === 0 ? '' : ','}${JSON.stringify(each)}`);
-  return sum.update(']').digest('hex');
-}
+/** sha256 of its JSON. */
+export const digestOf = (value: unknown): string => sha256(JSON.stringify(value));
+
+const digestOfSteps = once<readonly Step[], string>(digestOf);
 
 /**
  * Digest of what a step wants, as a host remembers it. What is referred to changes through verbs of its own, and its bytes are not known before

@@ -106,7 +106,7 @@ const circlesRule = {
 
 const pureBuiltins = new Set(['path', 'path/posix', 'util', 'buffer', 'url', 'assert']);
 /** Of node:crypto only what gives the same for the same bytes. */
-const pureCrypto = new Set(['createHash', 'createHmac', 'X509Certificate', 'timingSafeEqual']);
+const pureCrypto = new Set(['createHash', 'hash', 'createHmac', 'X509Certificate', 'timingSafeEqual']);
 const impurePackages = new Set(['execa', 'node-ssh', 'ssh2', 'zx', '@inquirer/core', 'inquirer', 'listr2', 'commander', '@peculiar/x509']);
 const impureGlobals = new Set(
   'fetch process performance crypto console globalThis setTimeout setInterval setImmediate queueMicrotask WebSocket require'.split(' '),

@@ -35,7 +35,6 @@ function forLog(event: EngineEvent): Record<string, unknown> {
   return event.code === 'plan.made'
     ? {
         code: event.code,
-        digest: event.plan.digest,
         phases: event.plan.phases,
         steps: event.plan.steps.map(({ id, reason }) => ({ id, reason })),
       }

@@ -1,13 +1,17 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
 import { bug } from '../../base/errors.ts';
+import { oncePerText } from '../../base/once.ts';
 import { sh } from '../../base/quote.ts';
 import type { Content, FileAction } from '../step.ts';
 import type { Kind } from './action.ts';
 
 export function sha256(bytes: string | Buffer): string {
-  return createHash('sha256').update(bytes).digest('hex');
+  return hash('sha256', bytes);
 }
+
+/** Most files are the same on every host. */
+const digestOfText = oncePerText(sha256);
 
 /** A unit of systemd, whose state before we came is noted. */
 const isUnitFile = (path: string): boolean => /\/systemd\/system\/[^/]+$/.test(path);
@@ -28,7 +32,7 @@ export const file: Kind<FileAction> = {
     if (!found && state.directories[path]) return 'is a directory, should be a file';
     if (!found) return state.links[path] === undefined ? 'missing' : once ? undefined : 'is a link, should be a file';
     if (once) return undefined;
-    const wanted = 'text' in content ? sha256(content.text) : content.sha256;
+    const wanted = 'text' in content ? digestOfText(content.text) : content.sha256;
     if (wanted === undefined) return 'new content, known after issue';
     if (found.sha256 !== wanted) return 'content differs';
     if (found.mode !== mode) return `mode ${found.mode}, should be ${mode}`;

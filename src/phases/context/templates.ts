@@ -1,5 +1,6 @@
 import Handlebars from 'handlebars';
 import { bug } from '../../base/errors.ts';
+import { onceForEqual, oncePerText } from '../../base/once.ts';
 import type { Flag } from '../../components/component.ts';
 
 export type Render = (template: string, data: Readonly<Record<string, unknown>>) => string;
@@ -10,20 +11,24 @@ export type Render = (template: string, data: Readonly<Record<string, unknown>>)
  */
 export function createRenderer(texts: Readonly<Record<string, string>>): Render {
   const handlebars = Handlebars.create();
-  // JSON is a subset of YAML, so one spelling is right for both.
-  handlebars.registerHelper('yaml', (value: unknown) => JSON.stringify(value));
-  handlebars.registerHelper('json', (value: unknown) => JSON.stringify(value));
-  handlebars.registerHelper('flag', ({ name, value }: Flag) => unitWord(`--${name}=${value}`));
-  handlebars.registerHelper('word', (value: string) => unitWord(value));
-  const compiled = new Map<string, Handlebars.TemplateDelegate>();
-  return (template, data) => {
+  handlebars.registerHelper(helpers);
+  // Otherwise every name in a template is first looked for among the helpers.
+  const knownHelpers = Object.fromEntries(Object.keys(helpers).map((name) => [name, true]));
+  const compiled = oncePerText((template) => {
     const text = texts[template];
     if (text === undefined) throw bug(`there is no template ${template}`);
-    let run = compiled.get(template);
-    if (!run) compiled.set(template, (run = handlebars.compile(text, { noEscape: true, strict: true })));
-    return run(data);
-  };
+    return onceForEqual(handlebars.compile(text, { noEscape: true, strict: true, knownHelpers, knownHelpersOnly: true }));
+  });
+  return (template, data) => compiled(template)(data);
 }
+
+const helpers = {
+  // JSON is a subset of YAML, so one spelling is right for both.
+  yaml: (value: unknown) => JSON.stringify(value),
+  json: (value: unknown) => JSON.stringify(value),
+  flag: ({ name, value }: Flag) => unitWord(`--${name}=${value}`),
+  word: (value: string) => unitWord(value),
+};
 
 /** One word of an ExecStart line: systemd.service(5), "Command lines", and the % specifiers of systemd.unit(5). */
 export function unitWord(word: string): string {

@@ -1,9 +1,10 @@
 import semver from 'semver';
 import { filesOf } from '../../artifacts/catalogue.ts';
+import { once, onceForEqual } from '../../base/once.ts';
 import { declarations, versionsOn, type Declared } from '../../components/declare.ts';
 import { components } from '../../components/index.ts';
 import { BIN } from '../../components/topology.ts';
-import type { Component, Declaration, FileSpec, Flag, Reference, UnitSpec } from '../../components/component.ts';
+import type { Component, FileSpec, Flag, Reference, UnitSpec } from '../../components/component.ts';
 import type { Host } from '../../config/cluster.ts';
 import { digestOf, wantedDigest } from '../../engine/plan.ts';
 import { stepId, waiting, type Content, type Desired, type FileAction, type UnitAction } from '../../engine/step.ts';
@@ -129,7 +130,7 @@ function installationOf(context: Context, host: Host, { component, declaration }
   if (sysctls) add('sysctls', 'set kernel parameters', { kind: 'sysctl', settings: sysctls });
   if (!unit) return { host, component, inputs: steps, start: undefined };
   const unitText = unitRenderer(context, host, { component, unit });
-  const { digest, wish } = unitDigests(context, host, { declaration, text: unitText(''), contents });
+  const { digest, wish } = unitDigests(context, host, { component, declaration, text: unitText(''), contents });
   const file = (inputs: string): FileAction => ({
     kind: 'file',
     path: unit.path,
@@ -149,7 +150,7 @@ function installationOf(context: Context, host: Host, { component, declaration }
     host: host.name,
     summary: `write ${unit.path}`,
     action: file(digest),
-    wanted: wantedDigest({ action: file(wish) }),
+    wanted: digesting(component).wanted({ action: file(wish) }),
   };
   steps.push(unitFile);
   const packages = packageSteps(host, declaration);
@@ -158,7 +159,7 @@ function installationOf(context: Context, host: Host, { component, declaration }
     host: host.name,
     summary: `start ${unit.name}`,
     action: process(digest),
-    wanted: wantedDigest({ action: process(wish) }),
+    wanted: digesting(component).wanted({ action: process(wish) }),
     triggeredBy: [
       unitFile.id,
       ...artefacts.filter((name) => lockedDigest(context, host, name) !== undefined).map((name) => deliveryStep(host, name)),
@@ -180,9 +181,11 @@ function contentOf(context: Context, { from }: FileSpec): Content {
   return { ref: from.ref, sha256: referenceState(context, from.ref).sha256 };
 }
 
+/** Most units run from the same on every host. */
+const digesting = once((_: Component) => ({ inputs: onceForEqual(digestOf), wanted: onceForEqual(wantedDigest) }));
+
 /** What a unit runs from, rendered. */
-interface Inputs {
-  declaration: Declaration;
+interface Inputs extends Declared {
   /** Of the unit's own file, without a digest. */
   text: string;
   contents: readonly { file: FileSpec; content: Content }[];
@@ -192,14 +195,14 @@ interface Inputs {
  * `digest`: of everything that the daemon reads when it starts and does not read again by itself; `wish`: the same without how often any of it was issued, which
  * goes up each time that a run is interrupted between issue and arrival.
  */
-function unitDigests(context: Context, host: Host, { declaration, text, contents }: Inputs): { digest: string; wish: string } {
+function unitDigests(context: Context, host: Host, { component, declaration, text, contents }: Inputs): { digest: string; wish: string } {
   const { unit, certificates = [], artefacts = [] } = declaration;
   const digestAs = (of: 'process' | 'wish'): string => {
     const issued = (generation: number): number[] => (of === 'process' ? [generation] : []);
     // Hosts know the one that signs by the name of those that are accepted: it was the same until there could be two.
     const referred = (ref: Reference): string =>
       [ref.replace(/^signer:/, 'authority:'), ...issued(referenceState(context, ref).generation)].join(' ');
-    return digestOf({
+    return digesting(component).inputs({
       unit: text,
       files: contents
         .filter(({ file }) => !file.reloaded)

@@ -52,10 +52,7 @@ describe('what happens in a run', () => {
   test('reaches the display whole, and the log without the scripts of a plan', async () => {
     const { shown, logged, stdout } = await told(undefined);
     expect(shown).toEqual([warning, made]);
-    expect(logged).toEqual([
-      warning,
-      { code: 'plan.made', digest: 'd', phases: [{ id: 'p', title: 'P' }], steps: [{ id: 'a/p/x', reason: 'why' }] },
-    ]);
+    expect(logged).toEqual([warning, { code: 'plan.made', phases: [{ id: 'p', title: 'P' }], steps: [{ id: 'a/p/x', reason: 'why' }] }]);
     expect(stdout).toBe('');
   });
 
