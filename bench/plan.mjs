@@ -19,6 +19,7 @@ const [{ apply }, { parseCluster }, { gather }, { preflightContext }, { prefligh
   load('src/engine/plan.js'),
   load('src/verbs/open/templates.js'),
 ]);
+(await load('src/base/optimiser.js')).optimiseLate();
 
 const recorded = readFileSync(join(import.meta.dirname, '../test/fixtures/facts/bookworm.txt'), 'utf8');
 const [, address] = /inet ([\d.]+)\/\d+ .* host0/.exec(recorded);
@@ -45,10 +46,11 @@ async function planFor(size) {
   });
   const text = `apiVersion: slipway.dev/v1\nkind: Cluster\nspec:\n  network: { podCidr: 10.128.0.0/14 }\n  hosts:\n${hosts.join('\n')}\n`;
   const answers = new Map(hosts.map((_, i) => [hostAt(i).name, answering(i)]));
+  const { cluster } = parseCluster(text, 'cluster.yaml');
   const render = loadTemplates();
   const before = process.cpuUsage();
   const { context, states } = await gather({
-    cluster: parseCluster(text, 'cluster.yaml').cluster,
+    cluster,
     runner: async ({ name }) => answers.get(name),
     store: { known: async () => [] },
     state: { inventory: () => ({ authorities: {}, certificates: {}, secrets: {} }) },

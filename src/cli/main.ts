@@ -47,7 +47,9 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
           .flat()
           .filter((arg): arg is string => typeof arg === 'string');
         const options = command.opts();
-        code = await (await spec.load())({ args, options }, options['quiet'] === true ? withoutProgress(io) : io);
+        const [run, { optimiseLate }] = await Promise.all([spec.load(), import('../base/optimiser.ts')]);
+        optimiseLate();
+        code = await run({ args, options }, options['quiet'] === true ? withoutProgress(io) : io);
       });
     }
   }
