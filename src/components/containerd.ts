@@ -33,6 +33,9 @@ export function containerdPlace({ containerdBeside }: Pick<Facts, 'containerdBes
 /** ctr of this host, as shell text, for the namespace of Kubernetes and whichever of the places is taken. */
 export const CTR = `${BIN}/ctr --address=$(ls ${quote(beside.socket)} 2>/dev/null || echo ${quote(usual.socket)}) -n k8s.io`;
 
+/** Who makes the control groups of pods. The kubelet and the runtime must agree: https://kubernetes.io/docs/setup/production-environment/container-runtimes/#cgroup-drivers */
+export const cgroupDriver = ({ kernelFeatures }: Facts): 'systemd' | 'cgroupfs' => (kernelFeatures.cgroup === 2 ? 'systemd' : 'cgroupfs');
+
 export const containerd: Component = {
   name: 'containerd',
   summary: 'The container runtime, with runc and the CNI plugins.',
@@ -80,7 +83,7 @@ export const containerd: Component = {
               pauseImage: images.pause,
               cniPlugins: CNI_PLUGINS,
               runc: `${BIN}/runc`,
-              systemdCgroup: facts.kernelFeatures.cgroup === 2,
+              systemdCgroup: cgroupDriver(facts) === 'systemd',
               // Without CAP_SYS_RESOURCE a negative oom_score_adj cannot be set, and runc fails every sandbox that asks for one.
               restrictOomScoreAdj: !facts.kernelFeatures.oomScoreAdjNegative,
             },

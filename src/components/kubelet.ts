@@ -1,6 +1,6 @@
 import { podAddresses } from '../config/rules/network.ts';
 import type { Component } from './component.ts';
-import { containerdPlace } from './containerd.ts';
+import { cgroupDriver, containerdPlace } from './containerd.ts';
 import { DNS_CACHE, hasDnsCache, nameServers, STATIC_PODS } from './dns-cache.ts';
 import { clientCertificate, kubeconfig } from './kubernetes-client.ts';
 import { oomScore, reservedFor } from './resources.ts';
@@ -59,7 +59,7 @@ export const kubelet: Component = {
               nameServers: nameServers(cluster),
               staticPods: cached ? STATIC_PODS : undefined,
               address: nodeAddress(host),
-              cgroupDriver: facts.kernelFeatures.cgroup === 2 ? 'systemd' : 'cgroupfs',
+              cgroupDriver: cgroupDriver(facts),
               cgroupV1: facts.kernelFeatures.cgroup === 1,
               resolvConf: facts.resolvConf.path,
               maxPods: Math.min(MOST_PODS, podAddresses(cluster.network)),

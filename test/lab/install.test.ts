@@ -11,6 +11,7 @@ import { hardeningOfControlPlane, hardeningOfWorker } from '../helpers/hardening
 import { well } from '../helpers/installed-lab.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { openPorts } from '../helpers/open-ports.ts';
+import { gateStartedPods } from '../helpers/scenarios.ts';
 import { secretsBelow, secretsIn } from '../helpers/secrets.ts';
 import { refusedToWorker } from '../helpers/worker-credentials.ts';
 
@@ -309,10 +310,7 @@ cat /sys/fs/cgroup/memory/kubepods/memory.limit_in_bytes /sys/fs/cgroup/kubepods
     expect(movedUnits(started, await lab.everywhere(STARTS), expected)).toEqual(expected);
     // The interface's 1400 less 50 for vxlan.
     expect(await lab.on('w-1', 'cat /run/flannel/subnet.env')).toContain('FLANNEL_MTU=1350');
-    // Its gate has started a pod before and after, and left none.
-    const tried = "journalctl -u containerd | grep -c 'RunPodSandbox for .*slipway-gate.* returns sandbox id'";
-    expect(Number(await lab.on('w-1', tried))).toBeGreaterThanOrEqual(2);
-    await lab.on('w-1', `timeout 120 sh -c 'while crictl pods --quiet --name slipway-gate | grep .; do sleep 1; done'`);
+    await gateStartedPods(lab, 'w-1');
     expect((await lab.slipway('plan', '--detailed-exitcode')).exitCode).toBe(0);
   });
 

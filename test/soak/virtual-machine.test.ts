@@ -5,6 +5,7 @@ import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { difference, FINGERPRINT } from '../helpers/fingerprint.ts';
 import { well } from '../helpers/installed-lab.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
+import { gateStartedPods } from '../helpers/scenarios.ts';
 
 /** What only a host with a kernel of its own shows: modules that are loaded, control groups of systemd, settings that somebody must make at each boot. */
 const KERNEL = `stat -f -c %T /sys/fs/cgroup
@@ -89,10 +90,7 @@ describe('a cluster with a node that is a virtual machine', () => {
   test('starts a pod in a slice of systemd at the gate of a change of its runtime', async () => {
     await appendFile(join(lab.directory, 'cluster.yaml'), '  components: { containerd: { args: { log-level: info } } }\n');
     await lab.ok('apply', '--yes');
-    expect(await lab.on('w-1', "journalctl -u containerd | grep -c 'RunPodSandbox for .*slipway-gate.* returns sandbox id'")).toMatch(
-      /^[2-9]$/,
-    );
-    expect(await lab.on('w-1', 'crictl pods --quiet --name slipway-gate')).toBe('');
+    await gateStartedPods(lab, 'w-1');
   });
 
   test('gives the machine back as it was', async () => {

@@ -2,7 +2,7 @@ import { imageReference } from '../../artifacts/catalogue.ts';
 import { HTTP_GET } from '../../base/http-get.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import { quote, sh, type Shell } from '../../base/quote.ts';
-import { containerd, containerdPlace } from '../../components/containerd.ts';
+import { cgroupDriver, containerd, containerdPlace } from '../../components/containerd.ts';
 import { declarations } from '../../components/declare.ts';
 import { flanneld } from '../../components/flanneld.ts';
 import { KUBELET_IDENTITY, KUBELET_KUBECONFIG } from '../../components/kubelet.ts';
@@ -70,15 +70,10 @@ function podTrial(context: Context, host: Host): { before: Shell[]; condition: S
     CRICTL: `${BIN}/crictl`,
     SOCKET: containerdPlace(facts).socket,
     PAUSE: imageReference('image-pause', artefactVersion(context, host, 'image-pause')),
-    CGROUP: facts.kernelFeatures.cgroup === 2 ? '/kubepods.slice' : '/kubepods',
+    BEFORE,
+    CGROUP: cgroupDriver(facts) === 'systemd' ? '/kubepods.slice' : '/kubepods',
   });
-  return {
-    before: [trying, `! s_starts_pod 2>/dev/null || echo 'well runtime' >>${BEFORE}`],
-    condition: [
-      trying,
-      `! grep -qx 'well runtime' ${BEFORE} || s_said=$(s_starts_pod 2>&1) || s_not_yet "it could start a pod before, and cannot: $s_said"`,
-    ],
-  };
+  return { before: [trying, 's_note_runtime'], condition: [trying, 's_runtime_as_before'] };
 }
 
 /** `well` or `ill`, and what. */
