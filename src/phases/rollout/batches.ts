@@ -9,9 +9,9 @@ import { waiting, type Desired, type StepId } from '../../engine/step.ts';
 import { oncePerContext, plannedHosts, type Context } from '../context/context.ts';
 import { foreignUnits } from '../foreign/units.ts';
 import { install, stepsOf, type Installation } from '../steps/install.ts';
-import { registeredNodes } from '../../view/nodes.ts';
 import { nodesOfOtherBackends, observerOf } from '../nodes.ts';
 import { apiStep, drainStep, readyStep, reloadStep, savedStep, servesStep, trustStep, uncordonStep } from '../steps/step-ids.ts';
+import { isAway, isDrained } from './away.ts';
 import { nodesFirst, restarts } from './turn.ts';
 
 /**
@@ -27,7 +27,7 @@ export function inBatches(context: Context): (installation: Installation) => Des
     const turn = turns.get(host);
     if (!turn?.restarted.includes(component)) return stepsOf([installation]);
     const restart = waiting(
-      { ...start!, effect: 'pods go on running' },
+      { ...start!, effect: isDrained(context, host) ? 'pods move to other nodes first' : 'pods go on running' },
       { after: [trustStep(host), ...turn.after, ...ofObserver(context, host, drainStep)] },
     );
     return [...inputs, restart].map((step) => ({ ...step, lane: 'rollout', change: nodeChange(host) }));
@@ -92,7 +92,7 @@ export const beforeTurn = (context: Context, host: Host): readonly StepId[] | un
 /** Whether something that serves is restarted on a node. */
 export const hasTurn = (context: Context, host: Host): boolean => turnsOf(context).has(host);
 
-/** What that is. */
+/** The components that are restarted in the turn of a node; none where it has no turn. */
 export const restartedInTurn = (context: Context, host: Host): readonly Component[] => turnsOf(context).get(host)?.restarted ?? [];
 
 function controlPlanesServe(context: Context): StepId[] {
@@ -102,9 +102,6 @@ function controlPlanesServe(context: Context): StepId[] {
     ...plannedHosts(context).flatMap((host) => serverComponents.map((component) => servesStep(host, component))),
   ];
 }
-
-/** As the API sees it: a node that is not registered yet is nobody's loss. */
-export const isAway = (context: Context, { name }: Host): boolean => (registeredNodes(context)?.get(name)?.ready ?? 'True') !== 'True';
 
 /** How many nodes may be away at once: of a percentage at least one. */
 export function batchSize({ hosts, rollout: { maxUnavailable } }: Cluster): number {

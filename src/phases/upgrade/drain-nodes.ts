@@ -1,15 +1,13 @@
-import semver from 'semver';
 import { quote } from '../../base/quote.ts';
-import { versionsOn } from '../../components/declare.ts';
-import { isNode, KUBECTL, nodeTaints } from '../../components/topology.ts';
+import { KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import type { Desired } from '../../engine/step.ts';
 import { CORDONED, registeredNodes } from '../../view/nodes.ts';
-import { runningOn } from '../../view/running.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
-import { beforeTurn, isAway } from '../rollout/batches.ts';
+import { isDrained } from '../rollout/away.ts';
+import { beforeTurn } from '../rollout/batches.ts';
 import { drainScript } from '../steps/drain.ts';
 import { drainStep, readyStep, uncordonStep } from '../steps/step-ids.ts';
 
@@ -73,18 +71,3 @@ ${drainScript({ node: host.name, force, timeout, kubelet: true })}`,
 /** The nodes whose pods move elsewhere before their turns. */
 export const drainedNodes = (context: Context): Host[] =>
   plannedHosts(context).filter((host) => beforeTurn(context, host) !== undefined && isDrained(context, host));
-
-const isDrained = (context: Context, host: Host): boolean => hasOthers(context, host) && changesMinor(context, host);
-
-/** Whether another node can have its pods; with nowhere to go, they go on running through it. */
-function hasOthers(context: Context, host: Host): boolean {
-  const takesPods = (node: Host): boolean => nodeTaints(node).every(({ effect }) => effect === 'PreferNoSchedule');
-  return context.cluster.hosts.some(
-    (other) => other !== host && isNode(other) && !isAway(context, other) && (takesPods(other) || !takesPods(host)),
-  );
-}
-
-function changesMinor(context: Context, host: Host): boolean {
-  const runs = runningOn(context, host.name).versions.kubelet;
-  return runs !== undefined && semver.minor(runs) !== semver.minor(versionsOn(context, host).kubelet);
-}

@@ -57,6 +57,7 @@ describe('an upgrade', () => {
       'w-2/kubelet/unit',
     ];
     expect(chain.filter((id, i) => i > 0 && !isBehind(steps, id, chain[i - 1]!))).toEqual([]);
+    expect(steps.find(({ id }) => id === 'w-1/kubelet/unit')?.effect).toBe('pods move to other nodes first');
   });
 
   test('to another minor of etcd has ended that change before anything of the API server is replaced', () => {
@@ -66,7 +67,7 @@ describe('an upgrade', () => {
 
   test('of a patch leaves the pods where they are', () => {
     const patch = stepsOf(going('1.36.1', '1.36.3'));
-    expect(patch.map(({ id }) => id)).toContain('w-1/kubelet/unit');
+    expect(patch.find(({ id }) => id === 'w-1/kubelet/unit')?.effect).toBe('pods go on running');
     expect(patch.filter(({ phase }) => phase === 'drain-nodes')).toEqual([]);
   });
 });
