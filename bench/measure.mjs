@@ -34,12 +34,14 @@ function cpuSeconds(directories) {
 }
 
 /** Runs a command in a group of its own. What it leaves running (masters of ssh) goes on until `end`. */
-export async function measured(command, { name, limitSeconds = 3600, ...options }) {
+export async function measured(command, { name, limitSeconds = 3600, env = process.env, ...options }) {
+  // With it Node.js reads all authorities of the system before it runs anything, which takes longer than the rest of its start.
+  env = { ...env, NODE_EXTRA_CA_CERTS: undefined };
   const counted = group(name);
   let peak = 0;
   const sampling = setInterval(() => void counted.memory().then((bytes) => (peak = Math.max(peak, bytes))), 50);
   const start = performance.now();
-  const child = spawn('sh', ['-c', counted.enter, 'sh', ...command], { stdio: ['ignore', 'pipe', 'pipe'], ...options });
+  const child = spawn('sh', ['-c', counted.enter, 'sh', ...command], { stdio: ['ignore', 'pipe', 'pipe'], env, ...options });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
   let stoppedAt;
