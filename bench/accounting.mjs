@@ -10,10 +10,10 @@ const MOST = 30;
 
 /** What processes are for, by their names, of which the kernel keeps 15 characters; the first that fits. */
 const purposes = [
-  ['the operator’s program: node, or ssh and what the script calls', /^(node|ssh|bash|curl|openssl|cat|cp|ln|mkdir|sed|tr)$/],
+  ['the operator’s program: node, or ssh and what the script calls', /^(node|ssh|bash|curl|cat|cp|ln|mkdir|sed|tr)$/],
   ['sshd', /^sshd/],
   ['unpacking', /^(zstd|gzip|tar)$/],
-  ['checking digests', /^sha256sum$/],
+  ['checking digests; in the scripts, making keys', /^(openssl|sha256sum)$/],
   ['packages of the distribution', /^(apt|dpkg|deb-systemd|adduser|addgroup|perl|http$)/],
   ['containerd, and importing images', /^(containerd|ctr$|runc)/],
   ['Kubernetes, etcd, flannel, HAProxy', /^(kube|etcd|flanneld|haproxy|coredns|pause|bridge$|host-local$|portmap$|loopback$|flannel$)/],

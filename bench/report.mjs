@@ -128,7 +128,7 @@ ${table(
   }),
 )}
 
-${rows.length === 1 ? 'One round.' : `The median of ${rows.length} rounds.`} What is empty was not measured then.
+${rows.length === 1 ? 'One round.' : `The median of ${rows.length} rounds.`}
 
 ${table(
   ['round', ...present.map((way) => ways[way]), ...stages.map((stage) => `${stage} done`)],
