@@ -1,7 +1,8 @@
 # A function `s_starts_pod`: succeeds when the runtime at SOCKET starts a sandbox in the pod network, as it would for the kubelet. Pods that run say nothing of
 # that: they outlive a runtime that nobody reaches, and need neither runc nor the CNI plugins again. The kubelet removes what is left of one that it does not know.
 
-s_cri() { CRI_CONFIG_FILE=/dev/null timeout 30 "$CRICTL" --runtime-endpoint="unix://$SOCKET" --image-endpoint="unix://$SOCKET" "$@"; }
+# By itself crictl waits two seconds, in which a slow node starts no pod.
+s_cri() { CRI_CONFIG_FILE=/dev/null timeout 30 "$CRICTL" --timeout=30s --runtime-endpoint="unix://$SOCKET" --image-endpoint="unix://$SOCKET" "$@"; }
 s_starts_pod() {
   s_cri version >/dev/null || return
   # An image of another version is imported when the runtime has had its turn.
