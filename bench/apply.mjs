@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { KUBECTL } from '../dist/src/components/topology.js';
 import { criticalPath, unitTimes } from './critical-path.mjs';
@@ -11,17 +11,11 @@ import { megabytes, rounded } from './results.mjs';
  */
 export async function slipway(lab, { name, verb = ['apply'], done }) {
   const file = join(lab.work, `${name}.ndjson`);
-  rmSync(file, { force: true });
+  writeFileSync(file, '');
   const began = Date.now();
-  const watching =
-    done &&
-    setInterval(() => {
-      if (!existsSync(file) || !readFileSync(file, 'utf8').includes('"stage":"verify"')) return;
-      clearInterval(watching);
-      done();
-    }, 50);
+  const watching = done && whenWritten(file, '"stage":"verify"', done);
   const run = await measured([...lab.slipway, ...verb, '-f', lab.clusterFile, '--yes', '--events', file], { name, cwd: lab.work });
-  clearInterval(watching);
+  watching?.end();
   await run.end();
   if (run.code !== 0) throw new Error(`slipway ${verb.join(' ')} ended with code ${run.code}:\n${run.output}`);
   const events = readFileSync(file, 'utf8')
@@ -35,6 +29,24 @@ export async function slipway(lab, { name, verb = ['apply'], done }) {
     cpuSeconds: rounded(run.cpuSeconds),
     memoryMB: Math.round(run.memory / 1e6),
     ...(found.steps === 0 ? {} : { path: criticalPath(events, began), units: await unitTimes(lab, began) }),
+  };
+}
+
+/** Calls back once when a file that grows has this text. Each look reads only what is new: it takes the processors that are being measured. */
+function whenWritten(file, text, then) {
+  const descriptor = openSync(file);
+  let read = '';
+  const looking = setInterval(() => {
+    read = read.slice(-text.length) + readFileSync(descriptor, 'utf8');
+    if (!read.includes(text)) return;
+    clearInterval(looking);
+    then();
+  }, 100);
+  return {
+    end() {
+      clearInterval(looking);
+      closeSync(descriptor);
+    },
   };
 }
 

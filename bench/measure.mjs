@@ -39,8 +39,13 @@ export async function measured(command, { name, limitSeconds = 3600, env = proce
   env = { ...env, NODE_EXTRA_CA_CERTS: undefined };
   const counted = group(name);
   let peak = 0;
-  const sampling = setInterval(() => void counted.memory().then((bytes) => (peak = Math.max(peak, bytes))), 50);
   const start = performance.now();
+  // The longer it takes, the more seldom: looks take the processors that the command shares.
+  const sample = () => {
+    void counted.memory().then((bytes) => (peak = Math.max(peak, bytes)));
+    sampling = setTimeout(sample, Math.min(250, 50 + (performance.now() - start) / 50));
+  };
+  let sampling = setTimeout(sample, 50);
   const child = spawn('sh', ['-c', counted.enter, 'sh', ...command], { stdio: ['ignore', 'pipe', 'pipe'], env, ...options });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk));
@@ -53,7 +58,7 @@ export async function measured(command, { name, limitSeconds = 3600, env = proce
   const code = await new Promise((resolve) => child.once('exit', resolve));
   const seconds = (performance.now() - start) / 1000;
   clearTimeout(limit);
-  clearInterval(sampling);
+  clearTimeout(sampling);
   return {
     seconds,
     cpuSeconds: stoppedAt ?? counted.cpuSeconds(),
