@@ -4,13 +4,14 @@
 #
 # takes one of them, checks every byte of it against its digest, unpacks it beside its place and renames it in. Unpacking goes on in the background while the
 # next archive arrives. An archive that could not be written has left the rest of itself in the stream, so that nothing comes after it.
-# openssl, where it is, uses what the processor has for digests: it takes an eighth of sha256sum's time.
+# openssl, where it is, uses what the processor has for digests: it takes an eighth of sha256sum's time. All of it is done with the time that others leave: the
+# host may be serving, and where it is new, its package manager and its API server take longest.
 #
 # OPT is where deliveries live, and INCOMING where they wait.
 
 rm -rf "$INCOMING"
 s_receive() {
-  s_place=$OPT/$4/$5 s_incoming=$INCOMING/$4-$5
+  s_place=$OPT/$4/$5 s_incoming=$INCOMING/$4-$5 s_checked=''
   own "$s_place"; mkdir -p "$s_incoming"
   s_obtain "$1" "$7" "$6" "$s_incoming/.archive" || { rm -rf "$s_incoming"; wait; s_end "$1" 1 "$2" "$3"; }
   {
@@ -20,14 +21,14 @@ s_receive() {
 }
 s_unpack() {
   cd "$s_incoming" || exit
-  [ "$({ openssl dgst -sha256 -r .archive 2>/dev/null || sha256sum .archive; } | cut -c 1-64)" = "$7" ] || {
+  [ "$s_checked" = "$7" ] || [ "$({ nice openssl dgst -sha256 -r .archive 2>/dev/null || nice sha256sum .archive; } | cut -c 1-64)" = "$7" ] || {
     echo "$4: the bytes that arrived are not the ones that were sent"
     exit 1
   }
   s_share .archive "$7"
   mkdir new
   # GNU tar copies 10 KiB at a time unless it is told otherwise; others do not hear it.
-  $9 .archive | TAR_OPTIONS=-b512 tar -xf - -C new --no-same-owner
+  nice $9 .archive | TAR_OPTIONS=-b512 nice tar -xf - -C new --no-same-owner
   { echo digest "$8"; find new -type f -printf '%s %T@ %P\n'; } >.manifest.new
   mv .manifest.new new/.manifest
   chmod 0755 new

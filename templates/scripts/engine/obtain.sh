@@ -1,7 +1,8 @@
 # Behind steps.sh, in the place of the two functions that take an archive from standard input: for hosts that give each other what one of them was sent.
 #
 # `s_obtain INDEX DIGEST SIZE FILE` asks the operator, who sends the bytes or names a host that has them. What does not come from there, or is not what the lock
-# says, is asked for again. `s_share FILE DIGEST` keeps a verified archive for others, where the host gives (GIVING). AUTHORITY vouches for those who give.
+# says, is asked for again; what is has its digest in `s_checked`. `s_share FILE DIGEST` keeps a verified archive for others, where the host gives (GIVING).
+# AUTHORITY vouches for those who give.
 
 s_obtain() {
   while s_report wants "$1"; do
@@ -21,6 +22,6 @@ s_take() {
     timeout 500 openssl s_client -quiet -verify_return_error -verify_ip "$s_from" -CAfile "$2.authority" -connect "$s_from:$s_port" 2>/dev/null |
     sed '1,/^\r$/d' >"$2"
   rm -f "$2.authority"
-  [ "$(openssl dgst -sha256 -r "$2" | cut -c 1-64)" = "$1" ]
+  [ "$(openssl dgst -sha256 -r "$2" | cut -c 1-64)" = "$1" ] && s_checked=$1
 }
 s_share() { [ ! -d "$GIVING/files" ] || ln -f "$1" "$GIVING/files/$2" || :; }
