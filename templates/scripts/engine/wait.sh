@@ -32,9 +32,9 @@ s_wait() {
       done
       exit 1
     fi
-    # As long as the look took, from a tenth of a second to a whole one: on a slow host, looks would take the processor from what they wait for.
-    s_took=$((s_clock - s_began))
-    sleep "0.$((s_took < 10 ? 10 : s_took > 99 ? 99 : s_took))"
+    # Twice as long as the look took, from a tenth of a second to a whole one: on a slow host, looks would take the processor from what they wait for.
+    s_pause=$((2 * (s_clock - s_began)))
+    sleep "0.$((s_pause < 10 ? 10 : s_pause > 99 ? 99 : s_pause))"
     s_tick
   done
 }
