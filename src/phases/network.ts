@@ -26,12 +26,10 @@ export const network: Phase<Context> = {
       (host) => isNode(host) && ![KUBELET, FLANNELD].some((unit) => isLoaded(context, host, unit)),
     );
     const isFirstStart = ({ host, action }: Desired): boolean => action.kind === 'unit' && added.some(({ name }) => name === host);
-    const first = steps.filter(isFirstStart);
     return [
       ...steps.filter((step) => !isFirstStart(step)),
       ...added.map((host) => kubeletIsUp(context, host)),
-      ...first.filter((step) => !startsFlanneld(step)),
-      ...onceNodesGetSubnets(context, first.filter(startsFlanneld)),
+      ...onceNodesGetSubnets(context, steps.filter(isFirstStart)),
     ].flatMap((step) => (isFirstProxy(context, step) ? [noteSysctls(step), step] : [step]));
   },
 };
@@ -56,8 +54,9 @@ const kubeletIsUp = (context: Context, host: Host): Desired => ({
   onlyIfAny: [unitStep(host, flanneld)],
 });
 
+/** A unit is enabled with its first start. That systemd has loaded it says less: a run may have been interrupted when it had written the file. */
 const isFirstProxy = ({ states }: Context, { host, action }: Desired): boolean =>
-  action.kind === 'unit' && action.name === `${kubeProxy.name}.service` && states[host]?.units[action.name]?.loaded !== true;
+  action.kind === 'unit' && action.name === `${kubeProxy.name}.service` && states[host]?.units[action.name]?.enabled !== true;
 
 /** For reset. They come with modules, of which the kubelet's own rules have loaded that for connections by now. */
 const noteSysctls = (start: Desired): Desired => ({
@@ -72,11 +71,12 @@ const noteSysctls = (start: Desired): Desired => ({
 
 /**
  * flanneld ends where its node has no subnet. The first controller manager of a cluster gives them out, seconds after the first kubelets are up; from then on
- * nodes have theirs before flanneld looks.
+ * nodes have theirs before flanneld looks. Of the first starts of a node its own takes longest: it goes first, unless it has to wait.
  */
-function onceNodesGetSubnets(context: Context, starts: readonly Desired[]): Desired[] {
+function onceNodesGetSubnets(context: Context, first: readonly Desired[]): Desired[] {
   const observer = observerOf(context);
-  if (leasesInEtcd(context.cluster) || observer === undefined || isLoaded(context, observer, CONTROLLER_MANAGER)) return [...starts];
+  if (leasesInEtcd(context.cluster) || observer === undefined || isLoaded(context, observer, CONTROLLER_MANAGER)) return [...first];
+  const starts = first.filter(startsFlanneld);
   const given: Desired = {
     id: stepId(observer.name, kubeControllerManager.name, 'subnets'),
     host: observer.name,
@@ -91,7 +91,7 @@ function onceNodesGetSubnets(context: Context, starts: readonly Desired[]): Desi
     after: [unitStep(observer, kubelet), unitStep(observer, kubeControllerManager)],
     onlyIfAny: starts.map(({ id }) => id),
   };
-  return [given, ...starts.map((step) => waiting(step, { after: [given.id] }))];
+  return [...first.filter((step) => !startsFlanneld(step)), given, ...starts.map((step) => waiting(step, { after: [given.id] }))];
 }
 
 const startsFlanneld = ({ action }: Desired): boolean => action.kind === 'unit' && action.name === FLANNELD;

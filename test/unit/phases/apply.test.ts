@@ -57,6 +57,26 @@ describe('the plan of apply', () => {
     expect(waits({ context: { ...context, states: others }, states: others })).toEqual([]);
   });
 
+  test('starts flanneld before kube-proxy, unless it has to wait for a subnet', () => {
+    const order = (steps: readonly Step[]): string[] => steps.flatMap(({ id }) => /^w-1\/(flanneld|kube-proxy)\/unit$/.exec(id)?.[1] ?? []);
+    expect(order(planOf({ context: contextOf(), states: {} }))).toEqual(['kube-proxy', 'flanneld']);
+    const { context, states } = installed(contextOf());
+    const { 'w-1': _, ...others } = states;
+    expect(order(planOf({ context: { ...context, states: others }, states: others }))).toEqual(['flanneld', 'kube-proxy']);
+  });
+
+  test('notes kernel parameters before the first start of kube-proxy, also when an earlier run has written its unit', () => {
+    const planned = (enabled: boolean): string[] => {
+      const { context, states } = installed(contextOf());
+      const { units } = states['w-1']!;
+      const proxy = { ...units['kube-proxy.service']!, loaded: true, active: 'inactive', enabled };
+      const now = { ...states, 'w-1': { ...states['w-1']!, units: { ...units, 'kube-proxy.service': proxy } } };
+      return planOf({ context: { ...context, states: now }, states: now }).flatMap(({ id }) => (id.includes('/kube-proxy/') ? [id] : []));
+    };
+    expect(planned(false)).toEqual(['w-1/kube-proxy/sysctls', 'w-1/kube-proxy/unit']);
+    expect(planned(true)).toEqual(['w-1/kube-proxy/unit']);
+  });
+
   test('is empty on a cluster that is as the file says', () => {
     expect(named(planOf(installed(contextOf())))).toEqual([]);
   });
