@@ -52,9 +52,10 @@ export async function delivered(lab: TestLab): Promise<string[]> {
   return Object.entries(found).flatMap(([host, text]) => text.split('\n').flatMap((line) => (line === '' ? [] : [`${host} ${line}`])));
 }
 
-/** The gate of this node has started a pod before a change and after it, and leaves none. */
+/** The gate of this node has started a pod before a change and after it, and not at each look. None is left, though the kubelet may be the one to remove it. */
 export async function gateStartedPods(lab: TestLab, host: string): Promise<void> {
   const started = await lab.on(host, "journalctl -u containerd | grep -c 'RunPodSandbox for .*slipway-gate.* returns sandbox id'");
   expect(Number(started)).toBeGreaterThanOrEqual(2);
+  expect(Number(started)).toBeLessThan(10);
   await lab.on(host, `timeout 120 sh -c 'while crictl pods --quiet --name slipway-gate | grep .; do sleep 1; done'`);
 }

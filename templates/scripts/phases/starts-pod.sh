@@ -12,9 +12,9 @@ s_starts_pod() {
   s_cri rmp --force "$s_sandbox" >/dev/null 2>&1 || :
 }
 
-# Before a change, and after it: what did not work before, by the file BEFORE, is not asked for.
+# Before a change, and after it, behind node-as-before.sh: what did not work before, by the file BEFORE, is not asked for.
 s_note_runtime() { ! s_starts_pod 2>/dev/null || echo 'well runtime' >>"$BEFORE"; }
 s_runtime_as_before() {
   grep -qx 'well runtime' "$BEFORE" || return 0
-  s_said=$(s_starts_pod 2>&1) || { echo "it could start a pod before, and cannot: $s_said"; sleep 0.5; exit 1; }
+  s_said=$(s_starts_pod 2>&1) || s_not_yet "it could start a pod before, and cannot: $s_said"
 }
