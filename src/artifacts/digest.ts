@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto';
+import { sha256Of } from '../base/digest.ts';
 import type { ContentDigest } from './types.ts';
 
 /** The text of an artefact's SHA256SUMS file: `<hex>  <name>\n` per file, sorted by name; `sha256sum -c` reads it. */
@@ -12,8 +12,4 @@ export function sumsText(files: Readonly<Record<string, string>>): string {
 /** By which an artefact is recognised on a host, whatever archive it came in. */
 export function contentDigest(files: Readonly<Record<string, string>>): ContentDigest {
   return sha256Of(sumsText(files));
-}
-
-export function sha256Of(bytes: string | Uint8Array): string {
-  return createHash('sha256').update(bytes).digest('hex');
 }

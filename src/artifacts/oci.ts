@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { sha256Of } from './digest.ts';
+import { sha256Of } from '../base/digest.ts';
 import { bytesOf, tar, type Bytes, type TarEntry } from './tar.ts';
 import type { Architecture } from './types.ts';
 

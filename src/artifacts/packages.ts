@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, readdir, rename, rm, writeFile } from 'node:fs/promises
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
+import { sha256Of } from '../base/digest.ts';
 import { SlipwayError, bug } from '../base/errors.ts';
-import { sha256Of } from './digest.ts';
 import { codeOf } from './files.ts';
 import { packageFile, packagesName, plain } from './package-names.ts';
 import { progressClock } from './progress.ts';

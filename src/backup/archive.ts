@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import * as z from 'zod';
 import { BLOCK, bytesOf, header, padded, tar, type Bytes } from '../artifacts/tar.ts';
+import { sha256Of } from '../base/digest.ts';
 import { SlipwayError, isSlipwayError, messageOf } from '../base/errors.ts';
 import { writePrivateFile } from '../pki/private-files.ts';
 import { damaged } from './damaged.ts';
@@ -44,7 +45,7 @@ export type Member = BackupFile & Pick<Bytes, 'read'>;
 
 export const memberOf = (name: string, content: string | Buffer): Member => {
   const bytes = bytesOf(content);
-  return { name, ...bytes, sha256: createHash('sha256').update(content).digest('hex') };
+  return { name, ...bytes, sha256: sha256Of(content) };
 };
 
 export interface Contents {

@@ -23,7 +23,7 @@ const RECENT = 4;
 
 /**
  * The same for plain data that never changes, and that one host after the other comes with: what is equal to one of the last few is not computed again.
- * Keys in another order are other data, and so is any object of a class.
+ * Objects of classes are never equal, nor, unlike to `isDeepStrictEqual`, those with keys in another order: a template or a digest sees that order.
  */
 export function onceForEqual<K, T>(compute: (of: K) => T): (of: K) => T {
   const recent: { of: K; value: T }[] = [];

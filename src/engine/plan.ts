@@ -1,7 +1,7 @@
+import { sha256Of } from '../base/digest.ts';
 import { bug } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
 import { once } from '../base/once.ts';
-import { sha256 } from './actions/file.ts';
 import { reasonFor } from './actions/index.ts';
 import { refuseCircles } from './order.ts';
 import type { Phase, Work } from './phase.ts';
@@ -137,7 +137,7 @@ function stepOf({ desired, phase, reason }: Due, needs: readonly StepId[]): Step
 }
 
 /** sha256 of its JSON. */
-export const digestOf = (value: unknown): string => sha256(JSON.stringify(value));
+export const digestOf = (value: unknown): string => sha256Of(JSON.stringify(value));
 
 const digestOfSteps = once<readonly Step[], string>(digestOf);
 

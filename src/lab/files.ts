@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto';
 import { cp, mkdir, readdir, readFile, rm, rmdir, writeFile } from 'node:fs/promises';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { clusterFile } from './layout.ts';
 import { labRoot } from './paths.ts';
@@ -66,9 +66,7 @@ export async function removeFiles(record: LabRecord): Promise<void> {
 /** The sha256 of a file; undefined where there is none. */
 async function digest(file: string): Promise<string | undefined> {
   try {
-    return createHash('sha256')
-      .update(await readFile(file))
-      .digest('hex');
+    return sha256Of(await readFile(file));
   } catch (error) {
     if (['ENOENT', 'EISDIR'].includes((error as NodeJS.ErrnoException).code ?? '')) return undefined;
     throw error;

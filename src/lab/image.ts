@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto';
 import { chmod, mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { programOf } from '../base/scripts.ts';
 import { run } from './command.ts';
@@ -36,10 +36,7 @@ export async function image({ release, vm = false }: ImageKind, onProgress: (tex
   const sources = rewriteSources(await debianSources(join(imageRoot(), 'sources.json')), release);
   const include = vm ? [...packages, ...vmPackages] : packages;
   const what = vm ? `${release} for virtual machines` : release;
-  const key = createHash('sha256')
-    .update(JSON.stringify({ recipe, packages: include, release, sources }))
-    .digest('hex')
-    .slice(0, 12);
+  const key = sha256Of(JSON.stringify({ recipe, packages: include, release, sources })).slice(0, 12);
   const directory = join(imageRoot(), `${release}${vm ? '-vm' : ''}-${key}`);
   if (await exists(directory)) return directory;
   const partial = `${directory}${partialSuffix}`;

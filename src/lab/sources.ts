@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto';
 import { mkdir, readFile, readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
+import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { attempt } from './command.ts';
 
@@ -33,7 +33,7 @@ async function stampOfApt(): Promise<string> {
   const stats = await Promise.all(
     names.flat().map(async (path) => `${path} ${String((await stat(path).catch(() => undefined))?.mtimeMs)}`),
   );
-  return createHash('sha256').update(stats.join('\n')).digest('hex');
+  return sha256Of(stats.join('\n'));
 }
 
 async function askApt(): Promise<AptSource[]> {

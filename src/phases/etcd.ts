@@ -1,9 +1,9 @@
+import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { quote, sh } from '../base/quote.ts';
 import { bootstrapEnvironment, DATA, etcd as component, ETCDCTL, HAS_SERVED, LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { etcdMembers, isEtcdMember } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
-import { sha256 } from '../engine/actions/file.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
@@ -156,7 +156,7 @@ function refuseLostData(context: Context, known: KnownMembers | undefined): void
 function refuseUnknown(context: Context): void {
   const hosts = etcdMembers(context.cluster);
   const founded = hosts.filter((host) => hasData(context, host));
-  const founding = sha256(environmentOf(context, { members: foundersOf(hosts), state: 'new' }));
+  const founding = sha256Of(environmentOf(context, { members: foundersOf(hosts), state: 'new' }));
   const grown = founded.some((host) => stateOf(context, host).files[ENVIRONMENT]?.sha256 !== founding);
   const newcomers = plannedHosts(context).filter((host) => isEtcdMember(host) && !hasData(context, host));
   if (!grown || newcomers.length === 0) return;

@@ -1,10 +1,10 @@
+import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { quote, sh } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { ETCDCTL } from '../components/etcd.ts';
 import { etcdStore, flannelConfig } from '../components/flanneld.ts';
 import { etcdMembers, isNode, leasesInEtcd } from '../components/topology.ts';
-import { sha256 } from '../engine/actions/file.ts';
 import type { Phase } from '../engine/phase.ts';
 import type { Desired } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
@@ -50,7 +50,7 @@ export const flannelStore: Phase<Context> = {
           script: storeScript(all, config),
           done: {
             probe: FLANNEL_STORE_PROBE.name,
-            lines: [...all, etcdStore.user].map((name) => `user ${name}`).concat('authentication true', `config ${sha256(config)}`),
+            lines: [...all, etcdStore.user].map((name) => `user ${name}`).concat('authentication true', `config ${sha256Of(config)}`),
           },
         },
       } satisfies Desired,

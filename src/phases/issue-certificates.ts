@@ -1,10 +1,10 @@
+import { sha256Of } from '../base/digest.ts';
 import { groupBy } from '../base/group.ts';
 import { list } from '../base/words.ts';
 import { declarations } from '../components/declare.ts';
 import type { Reference } from '../components/component.ts';
 import { isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
-import { sha256 } from '../engine/actions/file.ts';
 import type { Phase } from '../engine/phase.ts';
 import { OPERATOR, type Desired } from '../engine/step.ts';
 import { answerTo, certificateStatus, specDigest } from '../pki/status.ts';
@@ -197,7 +197,7 @@ export function wantsSignature(context: Context, host: Host, spec: CertificateSp
 /** What is known of something that the whole cluster shares, as it will be after this plan. */
 export function referenceState(context: Context, ref: Reference): { sha256: string | undefined; generation: number } {
   const own = context.ownFiles?.get(ref);
-  if (own) return { sha256: sha256(own), generation: 1 };
+  if (own) return { sha256: sha256Of(own), generation: 1 };
   const known = knownOf(context.inventory, ref);
   if (known === undefined) return { sha256: undefined, generation: 1 };
   return goesOn(context, ...changesOf(ref)) ? { sha256: undefined, generation: known.generation + 1 } : known;

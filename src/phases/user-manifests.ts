@@ -1,9 +1,9 @@
 import * as z from 'zod';
+import { sha256Of } from '../base/digest.ts';
 import type { Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { identityOf, nameOf, type ManifestObject } from '../config/manifests.ts';
 import { KUBECTL } from '../components/topology.ts';
-import { sha256 } from '../engine/actions/file.ts';
 import type { Phase } from '../engine/phase.ts';
 import { RUN } from '../engine/state.ts';
 import { stepId, type Desired } from '../engine/step.ts';
@@ -27,7 +27,7 @@ export const userManifests: Phase<Context> = {
     const observer = observerOf(context);
     if (manifests === undefined || !observer) return [];
     const found = appliedObjects(stateOf(context, observer));
-    const digest = sha256(manifests.text);
+    const digest = sha256Of(manifests.text);
     const wanted = manifests.objects.map(stub);
     const edits = editsOf(found, { text: manifests.text, unchanged: false }).filter(({ managers }) =>
       managers.some((manager) => manager.startsWith('kubectl')),

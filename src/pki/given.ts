@@ -29,7 +29,7 @@ export interface GivenFiles {
 export const certificatesIn = (text: string): X509Certificate[] =>
   [...text.matchAll(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g)].map(([pem]) => new X509Certificate(pem));
 
-export const sha256Of = ({ fingerprint256 }: X509Certificate): string => fingerprint256.replaceAll(':', '').toLowerCase();
+export const fingerprintOf = ({ fingerprint256 }: X509Certificate): string => fingerprint256.replaceAll(':', '').toLowerCase();
 
 const isSelfSigned = (certificate: X509Certificate): boolean =>
   certificate.checkIssued(certificate) && certificate.verify(certificate.publicKey);
@@ -41,7 +41,7 @@ export async function givenAuthority(name: Authority, files: GivenFiles, now: nu
   const [certificate, ...above] = read('the certificate', () => certificatesIn(files.certificate));
   if (certificate === undefined) throw unfit(name, 'its file has no certificate', 'give a PEM file with --cert');
   const others = [...above, ...read('the chain', () => certificatesIn(files.chain ?? ''))].filter(
-    (other) => sha256Of(other) !== sha256Of(certificate),
+    (other) => fingerprintOf(other) !== fingerprintOf(certificate),
   );
   await refuseNoAuthority(name, certificate, now);
   const key = files.key === undefined ? undefined : read('the key', () => createPrivateKey(files.key!));
@@ -63,7 +63,7 @@ export async function givenAuthority(name: Authority, files: GivenFiles, now: nu
       'add a certificate of the same key and name that it has signed itself to --chain. The root of your company is no way out: hosts would let in whoever has any certificate below it',
     );
   return {
-    ca: { name: commonNameOf(certificate), sha256: sha256Of(certificate) },
+    ca: { name: commonNameOf(certificate), sha256: fingerprintOf(certificate) },
     certificate,
     keyPem: key?.export({ type: 'pkcs8', format: 'pem' }).toString(),
     anchor,

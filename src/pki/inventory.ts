@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import * as z from 'zod';
 import { SlipwayError, messageOf } from '../base/errors.ts';
 import { authorities, type Inventory } from './types.ts';
@@ -55,10 +54,6 @@ const document = z.object({
     )
     .optional(),
 });
-
-export function sha256(bytes: string | Buffer): string {
-  return createHash('sha256').update(bytes).digest('hex');
-}
 
 /** Keys sorted, so that equal inventories are equal files. */
 export function formatInventory(cluster: string, inventory: Inventory): string {

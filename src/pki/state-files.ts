@@ -1,9 +1,10 @@
 import { readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { sha256Of } from '../base/digest.ts';
 import { SlipwayError, messageOf } from '../base/errors.ts';
 import { hide } from '../base/secrets.ts';
 import type { Cipher } from './cipher.ts';
-import { damaged, parseInventory, sha256 } from './inventory.ts';
+import { damaged, parseInventory } from './inventory.ts';
 import { makePrivateDirectory, writePrivateFile } from './private-files.ts';
 import type { Inventory, Rotating } from './types.ts';
 
@@ -117,7 +118,7 @@ export const filesOf = (inventory: Inventory): { name: string; digest: string }[
 ];
 
 /** Without what tells its files apart. People can have names that no file could have. */
-export const requestFile = (key: string, generation: number): string => `requests/${sha256(key).slice(0, 16)}.${generation}`;
+export const requestFile = (key: string, generation: number): string => `requests/${sha256Of(key).slice(0, 16)}.${generation}`;
 
 const withOther = <T>(record: Rotating<T>): T[] => (record.other === undefined ? [record] : [record, record.other]);
 
@@ -151,7 +152,7 @@ export async function bringBackState(
     const inventory = parseInventory(text, { cluster, file: join(directory, INVENTORY) });
     const there = new Map(filesOf(inventory).map(({ name, digest }) => [name, digest]));
     // What the cluster stands on has directories of its own. All else goes on changing.
-    const other = [...files.keys()].find((name) => /^(authorities|secrets)\//.test(name) && there.get(name) !== sha256(files.get(name)!));
+    const other = [...files.keys()].find((name) => /^(authorities|secrets)\//.test(name) && there.get(name) !== sha256Of(files.get(name)!));
     if (other === undefined) return 'there';
     throw new SlipwayError(`${directory} has other keys than the backup (${other})`, {
       code: 'STATE_OF_ANOTHER_CLUSTER',
@@ -188,7 +189,7 @@ export async function readChecked(path: string, digest: string, cipher?: Cipher)
     if (!cipher && (await exists(`${path}${SEALED}`))) throw changedMeanwhile(path);
     throw damaged(`${path} is missing`, path, error);
   });
-  if (sha256(bytes) !== digest) throw damaged(`${path} is not what was written`, path);
+  if (sha256Of(bytes) !== digest) throw damaged(`${path} is not what was written`, path);
   if (keys.test(path)) hide(bytes.toString());
   return bytes;
 }

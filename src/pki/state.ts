@@ -1,11 +1,12 @@
 import { stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { sha256Of } from '../base/digest.ts';
 import { bug, isSlipwayError } from '../base/errors.ts';
 import { tryReplacing } from '../base/writable.ts';
 import { createAuthority, signer, type Signer } from './authorities.ts';
 import type { Cipher } from './cipher.ts';
 import { adoptAuthority, certificatesIn, hasSameKey, unfit, type GivenAuthority } from './given.ts';
-import { formatInventory, parseInventory, sha256 } from './inventory.ts';
+import { formatInventory, parseInventory } from './inventory.ts';
 import { issueCertificate, type IssuedPair } from './issue.ts';
 import { lockDirectory } from './lock.ts';
 import { makePrivateDirectory, removeTemporaryFiles, writePrivateFile } from './private-files.ts';
@@ -307,9 +308,9 @@ export async function openState(directory: string, options: StateOptions): Promi
     await write(`${file}.crt`, certificatePem);
     return {
       generation,
-      certificateSha256: sha256(certificatePem),
-      ...(keyPem === undefined ? {} : { keySha256: sha256(keyPem) }),
-      ...(bridgePem === undefined ? {} : { bridgeSha256: sha256(bridgePem) }),
+      certificateSha256: sha256Of(certificatePem),
+      ...(keyPem === undefined ? {} : { keySha256: sha256Of(keyPem) }),
+      ...(bridgePem === undefined ? {} : { bridgeSha256: sha256Of(bridgePem) }),
       ...(given && { ca: given.ca }),
       notAfter,
     };
@@ -339,7 +340,7 @@ export async function openState(directory: string, options: StateOptions): Promi
     await write(`${file}.key`, keyPem);
     await write(`${file}.csr`, requestPem);
     const { authority } = spec;
-    const request = { generation, authority, spec: digest, requestSha256: sha256(requestPem), keySha256: sha256(keyPem) };
+    const request = { generation, authority, spec: digest, requestSha256: sha256Of(requestPem), keySha256: sha256Of(keyPem) };
     await replace({ ...inventory, requests: { ...inventory.requests, [key]: request } });
     return requestPem;
   }
@@ -370,7 +371,7 @@ export async function openState(directory: string, options: StateOptions): Promi
       const request = inventory.requests![key]!;
       const text = `${certificate.toString().trimEnd()}\n`;
       await write(join(directory, `${requestFile(key, request.generation)}.crt`), text);
-      answered.set(key, { ...request, certificateSha256: sha256(text), notAfter: Date.parse(certificate.validTo) });
+      answered.set(key, { ...request, certificateSha256: sha256Of(text), notAfter: Date.parse(certificate.validTo) });
     }
     await replace({ ...inventory, requests: { ...inventory.requests, ...Object.fromEntries(answered) } });
     return [...answered.keys()];
@@ -388,7 +389,7 @@ export async function openState(directory: string, options: StateOptions): Promi
   async function newSecret(name: string, generation: number, make: () => Made): Promise<SecretRecord> {
     const bytes = Buffer.from(await make());
     await write(join(path.secrets, `${name}.${generation}`), bytes);
-    return { generation, sha256: sha256(bytes) };
+    return { generation, sha256: sha256Of(bytes) };
   }
 
   async function advanceAuthority(name: Authority): Promise<void> {
@@ -399,7 +400,7 @@ export async function openState(directory: string, options: StateOptions): Promi
     const { trust = { generation: 1, sha256: certificateSha256, before: certificateSha256 }, ...record } = known;
     const next = advanced<AuthorityRecord>(record, now(), made);
     inventory = { ...inventory, authorities: { ...inventory.authorities, [name]: next } };
-    const digest = sha256(await acceptedCertificates(name));
+    const digest = sha256Of(await acceptedCertificates(name));
     const changed = { generation: trust.generation + 1, sha256: digest, before: trust.sha256 };
     inventory = {
       ...inventory,
@@ -417,7 +418,7 @@ export async function openState(directory: string, options: StateOptions): Promi
     const known = inventory.secrets[name];
     if (known === undefined) return;
     const bytes = Buffer.from(await make());
-    if (sha256(bytes) === known.sha256) return;
+    if (sha256Of(bytes) === known.sha256) return;
     const made = await newSecret(name, known.generation + 1, () => bytes);
     inventory = { ...inventory, secrets: { ...inventory.secrets, [name]: made } };
   }
@@ -477,8 +478,8 @@ export async function openState(directory: string, options: StateOptions): Promi
         spec: specDigest(spec, authorityGeneration),
         issuedFor: specFields(spec, authorityGeneration),
         generation: (inventory.certificates[key]?.generation ?? 0) + 1,
-        certificateSha256: sha256(pair.certificatePem),
-        keySha256: sha256(pair.keyPem),
+        certificateSha256: sha256Of(pair.certificatePem),
+        keySha256: sha256Of(pair.keyPem),
         notAfter: pair.notAfter,
       };
       noteCertificate(key, issued);

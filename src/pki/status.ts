@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import type { AuthorityRecord, CertificateSpec, Inventory, Issued, Requested } from './types.ts';
 
@@ -66,9 +67,7 @@ export const unsigned = (names: readonly string[]): SlipwayError =>
 
 /** sha256 (hex) of everything that the bytes of a certificate depend on; where the files go is not part of it. */
 export function specDigest(spec: CertificateSpec, authorityGeneration: number): string {
-  return createHash('sha256')
-    .update(JSON.stringify(content(spec, authorityGeneration)))
-    .digest('hex');
+  return sha256Of(JSON.stringify(content(spec, authorityGeneration)));
 }
 
 /** The same as text, field by field. */

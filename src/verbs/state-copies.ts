@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { memberOf, sealed, type Manifest, type Member } from '../backup/archive.ts';
 import type { Lock } from '../backup/encryption.ts';
+import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { STATE_COPIES } from '../components/backup.ts';
@@ -12,7 +13,6 @@ import { readClusterFile } from '../config/load.ts';
 import type { Context } from '../phases/context/context.ts';
 import { clusterId, everyHost } from '../phases/context/gather.ts';
 import { ownIdentity } from '../phases/context/identity.ts';
-import { sha256 } from '../pki/inventory.ts';
 import { writePrivateFile } from '../pki/private-files.ts';
 import { INVENTORY } from '../pki/state-files.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -39,7 +39,7 @@ export async function keptByOperator({ file, state }: Operator): Promise<Member[
 }
 
 /** A copy is another one when another certificate was issued, or another key made. */
-export const nameOf = (inventory: Buffer): string => sha256(inventory).slice(0, 16);
+export const nameOf = (inventory: Buffer): string => sha256Of(inventory).slice(0, 16);
 
 export const namesIn = (text: string): string[] => text.split('\n').filter((name) => /^[\da-f]{16}$/.test(name));
 
@@ -72,7 +72,7 @@ export async function copyState(open: OpenCluster, { hosts, lock }: { hosts: rea
   };
   const copy = await buffer(await sealed({ manifest, members, lock }));
 
-  const script = scriptOf('verbs/copy-state', { KNOWN: known.join(' '), PLACE: STATE_COPIES, NAME: name, SHA: sha256(copy) });
+  const script = scriptOf('verbs/copy-state', { KNOWN: known.join(' '), PLACE: STATE_COPIES, NAME: name, SHA: sha256Of(copy) });
   await everyHost(hosts, async ({ name: host }) => {
     const { code, stdout, stderr } = await (await open.runner(host)).run(script, { stdin: copy });
     if (code === 65) throw newer(host, stdout.trim());

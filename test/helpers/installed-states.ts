@@ -1,8 +1,8 @@
 import { apply } from '../../playbooks/apply.ts';
+import { sha256Of } from '../../src/base/digest.ts';
 import { groupBy } from '../../src/base/group.ts';
 import { declarations } from '../../src/components/declare.ts';
 import type { Host } from '../../src/config/cluster.ts';
-import { sha256 } from '../../src/engine/actions/file.ts';
 import { makePlan, wantedDigest } from '../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../src/engine/state.ts';
 import { OPERATOR, type Step } from '../../src/engine/step.ts';
@@ -70,7 +70,7 @@ function carryOut(action: Step['action'], state: Changing<HostState>): void {
       state.directories[action.path] = { mode: action.mode, owner: action.owner };
       return;
     case 'file': {
-      const digest = 'text' in action.content ? sha256(action.content.text) : (action.content.sha256 ?? '');
+      const digest = 'text' in action.content ? sha256Of(action.content.text) : (action.content.sha256 ?? '');
       state.files[action.path] = { sha256: digest, mode: action.mode, owner: action.owner };
       return;
     }

@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { sha256Of } from '../digest.ts';
+import { sha256Of } from '../../base/digest.ts';
 import { progressClock } from '../progress.ts';
 import type { FetchOptions, Source, Wanted } from '../source.ts';
 import type { Architecture, Artefact } from '../types.ts';

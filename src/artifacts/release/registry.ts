@@ -1,8 +1,8 @@
 import { mkdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { sha256Of } from '../../base/digest.ts';
 import { SlipwayError } from '../../base/errors.ts';
-import { sha256Of } from '../digest.ts';
 import { parseJson } from '../../base/json.ts';
 import { layoutArchive, type Blob } from '../oci.ts';
 import { bytesOf, bytesOfFile, type Bytes } from '../tar.ts';

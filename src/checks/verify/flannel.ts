@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto';
 import { flannelLinks } from '../../components/flanneld.ts';
+import { sha256Of } from '../../base/digest.ts';
 import { groupBy } from '../../base/group.ts';
 import { once } from '../../base/once.ts';
 import { quote, sh } from '../../base/quote.ts';
@@ -50,14 +50,12 @@ echo '@fdb'; ${backend === 'vxlan' ? `bridge fdb show dev ${flannelLinks.vxlan}`
 };
 
 const digestOf = (lines: readonly string[]): string =>
-  createHash('sha256')
-    .update(
-      lines
-        .toSorted()
-        .map((line) => `${line}\n`)
-        .join(''),
-    )
-    .digest('hex');
+  sha256Of(
+    lines
+      .toSorted()
+      .map((line) => `${line}\n`)
+      .join(''),
+  );
 
 /** The addresses of all nodes are the same for each of them. */
 const addressesOf = once(({ hosts }: CheckContext['cluster']) => {

@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
 import * as z from 'zod';
+import { sha256Of } from '../../base/digest.ts';
 import type { Io } from '../io.ts';
 import { logDirectory } from '../run/log-file.ts';
 import { hostText, parseHostList } from './hosts-input.ts';
@@ -47,7 +47,7 @@ export interface Kept {
 }
 
 export function keptFor(file: string, io: Pick<Io, 'env'>): Kept {
-  const path = join(dirname(logDirectory(io)), 'init', `${createHash('sha256').update(file).digest('hex').slice(0, 16)}.json`);
+  const path = join(dirname(logDirectory(io)), 'init', `${sha256Of(file).slice(0, 16)}.json`);
   return {
     read() {
       try {

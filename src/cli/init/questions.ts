@@ -1,6 +1,6 @@
 import { basename, dirname } from 'node:path';
-import { createHash } from 'node:crypto';
 import { kubernetesVersions, supportEnds } from '../../artifacts/catalogue.ts';
+import { sha256Of } from '../../base/digest.ts';
 import * as fields from '../../config/fields.ts';
 import { overlaps } from '../../config/addresses.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../config/schema.ts';
@@ -317,7 +317,7 @@ function proposeName({ file, home, answers }: Known): string {
   const name = basename(directory).toLowerCase();
   const saysSomething = directory !== home && !/^(?:tmp|home|root|src|work|kubernetes|k8s|slipway|clusters?)$/.test(name);
   if (saysSomething && fields.clusterName.safeParse(name).success) return name;
-  return `k8s-${createHash('sha256').update(answers.hosts.map(hostText).join()).digest('hex').slice(0, 4)}`;
+  return `k8s-${sha256Of(answers.hosts.map(hostText).join()).slice(0, 4)}`;
 }
 
 function nameOf(key: string, { answers, facts }: Known): string {

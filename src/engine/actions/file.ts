@@ -1,17 +1,13 @@
-import { hash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
+import { sha256Of } from '../../base/digest.ts';
 import { bug } from '../../base/errors.ts';
 import { oncePerText } from '../../base/once.ts';
 import { sh } from '../../base/quote.ts';
 import type { Content, FileAction } from '../step.ts';
 import type { Kind } from './action.ts';
 
-export function sha256(bytes: string | Buffer): string {
-  return hash('sha256', bytes);
-}
-
 /** Most files are the same on every host. */
-const digestOfText = oncePerText(sha256);
+const digestOfText = oncePerText(sha256Of);
 
 /** A unit of systemd, whose state before we came is noted. */
 const isUnitFile = (path: string): boolean => /\/systemd\/system\/[^/]+$/.test(path);

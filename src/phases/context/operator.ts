@@ -3,10 +3,10 @@ import { contentDigest } from '../../artifacts/digest.ts';
 import { progressText } from '../../artifacts/progress-text.ts';
 import type { Store } from '../../artifacts/store.ts';
 import type { Archive, LockedArtefact } from '../../artifacts/types.ts';
+import { sha256Of } from '../../base/digest.ts';
 import { bug } from '../../base/errors.ts';
 import type { DocumentName } from '../../components/component.ts';
 import { nodeAddress } from '../../components/topology.ts';
-import { sha256 } from '../../engine/actions/file.ts';
 import type { LocalHandler, Materials } from '../../engine/materials.ts';
 import { encryptionKeyName, madeFrom, signsElsewhere, sourcesOf } from '../../pki/rotation.ts';
 import { publicKeyOf } from '../../pki/secrets.ts';
@@ -136,7 +136,7 @@ async function textOf(name: DocumentName, { context, state }: Pick<OperatorOptio
     case 'cluster-id':
       // Two clusters can have been given the same one.
       if (state.inventory().authorities.kubernetes!.ca) return `${randomBytes(16).toString('hex')}\n`;
-      return `${idFrom(sha256(await state.authorityCertificate('kubernetes')))}\n`;
+      return `${idFrom(sha256Of(await state.authorityCertificate('kubernetes')))}\n`;
     default: {
       const certificates = sourcesOf(name).map((authority) => state.authorityCertificate(authority as Authority));
       return (await Promise.all(certificates)).join('');

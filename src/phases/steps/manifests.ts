@@ -1,8 +1,8 @@
 import { parseAllDocuments } from 'yaml';
+import { sha256Of } from '../../base/digest.ts';
 import { oncePerText } from '../../base/once.ts';
 import { quote, type Shell } from '../../base/quote.ts';
 import { KUBECTL } from '../../components/topology.ts';
-import { sha256 } from '../../engine/actions/file.ts';
 import type { ScriptAction } from '../../engine/step.ts';
 import { OBJECTS_PROBE, OUR_KINDS } from '../../view/objects.ts';
 
@@ -46,7 +46,7 @@ export const serverSideApply = (manager: string): string =>
 const applyOwn = (name: string): string => `${serverSideApply(`slipway-${name}`)} --validate=false`;
 
 /** What the cluster remembers of a manifest that was applied: see applyManifest. */
-export const manifestDigest = (text: string, filledIn = ''): string => sha256(text + filledIn);
+export const manifestDigest = (text: string, filledIn = ''): string => sha256Of(text + filledIn);
 
 /** The ConfigMap that has the digests; everybody who applies it says only what is his. */
 const record = (data?: Readonly<Record<string, string>>): string => {

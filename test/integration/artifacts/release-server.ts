@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { sha256Of } from '../../../src/artifacts/digest.ts';
+import { sha256Of } from '../../../src/base/digest.ts';
 
 export interface SeenRequest {
   path: string;

@@ -9,7 +9,6 @@ import { inspect } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { artefactsFor } from '../../../src/artifacts/catalogue.ts';
-import { sha256Of } from '../../../src/artifacts/digest.ts';
 import { digestKey, digests } from '../../../src/artifacts/release/digests.ts';
 import { getText } from '../../../src/artifacts/release/http.ts';
 import { publishedAt } from '../../../src/artifacts/release/layout.ts';
@@ -18,6 +17,7 @@ import { autoSource, sourceFor } from '../../../src/artifacts/sources.ts';
 import { createStore, type Store } from '../../../src/artifacts/store.ts';
 import type { ArtifactProgress } from '../../../src/artifacts/source.ts';
 import type { Artefact } from '../../../src/artifacts/types.ts';
+import { sha256Of } from '../../../src/base/digest.ts';
 import { closeServer, releaseServer, type ReleaseServer } from './release-server.ts';
 import { scratch, textSource, tool } from './fixture.ts';
 

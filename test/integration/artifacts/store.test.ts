@@ -16,10 +16,10 @@ import {
 } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { sha256Of } from '../../../src/artifacts/digest.ts';
 import { parseLock } from '../../../src/artifacts/lock-file.ts';
 import type { ArtifactProgress } from '../../../src/artifacts/source.ts';
 import { createStore, type Store } from '../../../src/artifacts/store.ts';
+import { sha256Of } from '../../../src/base/digest.ts';
 import { scratch, textSource, tool, type TextSource } from './fixture.ts';
 
 let directory: string;

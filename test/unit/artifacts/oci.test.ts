@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { sha256Of } from '../../../src/artifacts/digest.ts';
 import { ociArchive, type Image } from '../../../src/artifacts/oci.ts';
 import { bytesOf, tar, type Bytes } from '../../../src/artifacts/tar.ts';
+import { sha256Of } from '../../../src/base/digest.ts';
 
 async function read(bytes: Bytes): Promise<Buffer> {
   const chunks: Uint8Array[] = [];

@@ -15,7 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { sha256 } from '../../../src/engine/actions/file.ts';
+import { sha256Of } from '../../../src/base/digest.ts';
 import { shellFor } from '../../../src/engine/actions/index.ts';
 import { readReport, stepsBatch, type Report } from '../../../src/engine/batch.ts';
 import { RUN, VAR } from '../../../src/engine/state.ts';
@@ -114,7 +114,7 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
   });
 
   describe('with bytes that only the host has', () => {
-    const key = (): Action => ({ ...file('etc/key', ''), content: { ref: 'key:h/k', sha256: sha256('secret') } }) as Action;
+    const key = (): Action => ({ ...file('etc/key', ''), content: { ref: 'key:h/k', sha256: sha256Of('secret') } }) as Action;
 
     test('puts mode and owner back, and leaves other names of the file alone', async () => {
       writeFileSync(join(root, 'etc/key'), 'secret', { mode: 0o644 });
