@@ -2,14 +2,8 @@ import { SlipwayError } from '../base/errors.ts';
 import type { Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import type { Runner, Session } from '../remote/runner.ts';
-import { INCOMING } from './actions/artefact.ts';
+import { GIVE_UP, HEARING, HEARTBEAT_MS, SILENT } from './heartbeat.ts';
 import { RUN, VAR, type HostState } from './state.ts';
-
-/** Seconds without a heartbeat after which a host gives its lock up. */
-const GIVE_UP = 60;
-const HEARTBEAT_MS = 15_000;
-/** Seconds without a heartbeat after which a holder is probably gone, and worth waiting for. */
-const SILENT = 25;
 
 export interface LockInfo {
   /** Identifies the run; scripts of another run refuse to start. */
@@ -98,5 +92,5 @@ export async function takeLock(runner: Runner, info: LockInfo): Promise<HostLock
 
 function lockScript({ run, operator, verb, since }: LockInfo): Shell {
   const HOLDER = `${operator} runs "${verb}" since ${since}`;
-  return `s_stamp() { ${stampScript}; }\n${scriptOf('engine/lock', { ID: run, HOLDER, GIVE_UP, SILENT, RUN, VAR, INCOMING })}`;
+  return `s_stamp() { ${stampScript}; }\n${HEARING}${scriptOf('engine/lock', { ID: run, HOLDER, GIVE_UP, SILENT, RUN, VAR })}`;
 }

@@ -5,6 +5,7 @@ import { scriptOf } from '../base/scripts.ts';
 import type { Runner, Session } from '../remote/runner.ts';
 import type { Delivery } from './actions/artefact.ts';
 import { piecesOf } from './archives.ts';
+import { HEARING, HEARTBEAT_MS } from './heartbeat.ts';
 import { OPT } from './state.ts';
 
 /** How a host gives others what it was sent. */
@@ -29,10 +30,6 @@ export interface Sharing {
 /** Where a host keeps what it gives to others, as long as the run wants it to: archives by their digests. */
 const GIVING = `${OPT}/.giving`;
 
-/** Seconds without a word from the operator after which a host gives nothing more. */
-const GIVE_UP = 60;
-const BEAT_MS = 15_000;
-
 /** How long a host may take to begin giving, and to clean up after it. */
 const OPENING_MS = 20_000;
 
@@ -53,7 +50,7 @@ export const obtaining = (authorityPem: string | undefined): Shell =>
 
 /** Gives archives until its input ends. Prints `giving PORT`. */
 const givingScript = ({ certificatePem, keyPem, from }: GiverIdentity): Shell =>
-  scriptOf('engine/give', { CERTIFICATE: certificatePem, KEY: keyPem, FROM: from, GIVING, GIVE_UP, OPT });
+  HEARING + scriptOf('engine/give', { CERTIFICATE: certificatePem, KEY: keyPem, FROM: from, GIVING, OPT });
 
 interface First {
   host: string;
@@ -142,7 +139,7 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
       const remote = await runner(host);
       const port = await new Promise<string | undefined>((resolve) => {
         const session = remote.open(givingScript(own), { onLine: (line) => resolve(/^giving (\d{1,5})$/.exec(line)?.[1]) });
-        const beat = setInterval(() => session.writeLine('beat'), BEAT_MS);
+        const beat = setInterval(() => session.writeLine('beat'), HEARTBEAT_MS);
         const late = setTimeout(() => resolve(undefined), OPENING_MS);
         sessions.push(session);
         session.done
@@ -200,7 +197,7 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
 
   return {
     async supply(host, { sha256, path }, { stdin, onSent }) {
-      const beat = setInterval(() => stdin.write('wait\n'), BEAT_MS);
+      const beat = setInterval(() => stdin.write('wait\n'), HEARTBEAT_MS);
       const giver = await find(host, sha256).finally(() => clearInterval(beat));
       if (stdin.destroyed) return;
       if (giver) {

@@ -1,5 +1,5 @@
-# Gives archives over TLS until its input ends, or says nothing for GIVE_UP seconds, as nobody, to whoever asks: they are public. Prints `giving PORT`. What it gives
-# are the files in GIVING, below OPT, by their digests; CERTIFICATE and KEY are what it shows, and FROM whom a firewall is to let in meanwhile.
+# Behind heartbeat.sh: gives archives over TLS while the operator is there, as nobody, to whoever asks: they are public. Prints `giving PORT`.
+# What it gives are the files in GIVING, below OPT, by their digests; CERTIFICATE and KEY are what it shows, and FROM whom a firewall is to let in meanwhile.
 
 umask 022
 s_port='' s_pid='' s_rules=''
@@ -37,4 +37,4 @@ if firewall-cmd --state >/dev/null 2>&1; then s_rules=firewalld
 elif [ "$(iptables -w -S INPUT 2>/dev/null | head -n 2)" != '-P INPUT ACCEPT' ]; then s_rules=iptables; fi
 s_door add
 echo "giving $s_port"
-while timeout "$GIVE_UP" sh -c 'read -r s_x'; do :; done
+while s_next_word >/dev/null; do :; done

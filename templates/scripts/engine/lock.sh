@@ -1,5 +1,5 @@
-# Takes the host for one run, and keeps it until standard input ends, or until GIVE_UP seconds after its last line. Prints `locked STAMP`, or `held` and who
-# holds it. A holder that was silent for SILENT seconds is probably gone, and waited for. What a lost run may have left running is ended first; package
+# Behind heartbeat.sh: takes the host for one run, and keeps it while the operator is there. Prints `locked STAMP`, or `held` and who holds it. A holder that
+# was silent for SILENT seconds is probably gone, and waited for, GIVE_UP seconds at most. What a lost run may have left running is ended first; package
 # managers are waited for. The line `stop` has the run's scripts begin no further step.
 #
 # `s_stamp`, which prints the stamp, is defined ahead of it. ID is the run, and HOLDER says whose it is, for people. RUN and VAR are our directories.
@@ -36,13 +36,7 @@ exec 8>&-
 rm -f "$RUN"/running/* "$RUN"/input.* "$RUN/stop"
 
 printf 'locked %s\n' "$(s_stamp)"
-# On a slow link lines wait for minutes behind an archive that is being sent. While that grows in INCOMING, the run is there.
-next_word() {
-  until timeout "$GIVE_UP" sh -c 'read -r word && echo "$word"'; do
-    [ $? = 124 ] && find "$INCOMING" -name .archive -newermt "-$SILENT seconds" 2>/dev/null | grep -q . || return 1
-  done
-}
-while word=$(next_word); do
+while word=$(s_next_word); do
   [ "$word" != stop ] || : >"$RUN/stop"
   : >"$RUN/beat"
 done

@@ -9,14 +9,18 @@ import {
   readlinkSync,
   rmSync,
   statSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { sha256 } from '../../../src/engine/actions/file.ts';
+import { sha256Of } from '../../../src/base/digest.ts';
 import { execute, type Outcome } from '../../../src/engine/execute.ts';
 import { digestOf } from '../../../src/engine/plan.ts';
+import { createRelay, type Sharing } from '../../../src/engine/relay.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import { openState, type State } from '../../../src/pki/state.ts';
 import { shellHost, type ShellHost } from '../../helpers/shell-host.ts';
@@ -44,6 +48,18 @@ afterEach(async () => {
   rmSync(root, { recursive: true });
 });
 
+const sharing = async (): Promise<Sharing> => ({
+  isSlow: true,
+  authorityPem: await state.authorityCertificate('kubelet-server'),
+  identity: async () => ({
+    ...{ address: '127.0.0.1', from: [] },
+    ...(await state.lend({
+      ...{ name: 'giver', authority: 'kubelet-server', commonName: 'giver', organizations: [], usages: ['server'] },
+      ...{ dnsNames: [], ipAddresses: ['127.0.0.1'], certificatePath: '', keyPath: '', owner: '' },
+    })),
+  }),
+});
+
 /** Every host gets the kubelet, over a link that is slow. `onDone` hears of each that has it. */
 function deliver(onDone: (host: string) => void): Promise<Outcome> {
   const steps: Step[] = NAMES.map((host) =>
@@ -62,19 +78,9 @@ function deliver(onDone: (host: string) => void): Promise<Outcome> {
         bytes: async () => undefined,
         archive: async (name, version) => ({
           ...{ name, version, size, path: archive },
-          ...{ digest: 'd'.repeat(64), sha256: sha256(bytes), compression: 'gzip' },
+          ...{ digest: 'd'.repeat(64), sha256: sha256Of(bytes), compression: 'gzip' },
         }),
-        sharing: async () => ({
-          isSlow: true,
-          authorityPem: await state.authorityCertificate('kubelet-server'),
-          identity: async () => ({
-            ...{ address: '127.0.0.1', from: [] },
-            ...(await state.lend({
-              ...{ name: 'giver', authority: 'kubelet-server', commonName: 'giver', organizations: [], usages: ['server'] },
-              ...{ dnsNames: [], ipAddresses: ['127.0.0.1'], certificatePath: '', keyPath: '', owner: '' },
-            })),
-          }),
-        }),
+        sharing,
       },
       local: {},
       stop: new AbortController().signal,
@@ -119,4 +125,24 @@ test('what a host gives in place of an archive is refused, and the archive is se
   });
   expect(outcome).toMatchObject({ failures: [], done: NAMES.length });
   for (const host of NAMES) expect([host, has(host)]).toEqual([host, 'the kubelet\n']);
+});
+
+test('a host goes on giving without heartbeats while an archive arrives, and ends when that has stopped', async () => {
+  const host = hosts['a']!;
+  const arriving = join(host.root, 'opt/.incoming/kubelet-1/.archive');
+  mkdirSync(join(arriving, '..'), { recursive: true });
+  writeFileSync(arriving, 'some');
+  const relay = createRelay(await sharing(), async () => ({
+    ...host,
+    open: (script, options) => host.open(script.replace(/^GIVE_UP=.*/m, 'GIVE_UP=0.1'), options),
+  }));
+  const delivery = { name: 'kubelet', version: '1', digest: '', size: 0, sha256: '', compression: 'gzip', path: archive } as const;
+  await relay.supply('a', delivery, { stdin: new PassThrough().resume(), onSent: () => {} });
+  const gives = (): boolean => existsSync(join(host.root, 'opt/.giving'));
+  // Five times its patience.
+  await delay(500);
+  expect(gives()).toBe(true);
+  utimesSync(arriving, 0, 0);
+  while (gives()) await delay(10);
+  await relay.close();
 });

@@ -26,7 +26,7 @@ const runner = {
   host: 'h',
   open(script: string, { onLine }: { onLine: (line: string) => void }) {
     const moved = script.replaceAll(RUN, join(root, 'run')).replaceAll(VAR, join(root, 'var')).replaceAll(INCOMING, join(root, 'incoming'));
-    const child = spawn('sh', ['-c', moved.replace(/^GIVE_UP=.*/m, 'GIVE_UP=0.1')]);
+    const child = spawn('sh', ['-c', moved.replace(/^GIVE_UP=.*/gm, 'GIVE_UP=0.1')]);
     createInterface({ input: child.stdout }).on('line', onLine);
     const done = new Promise<RunResult>((resolve) => child.on('close', (code) => resolve({ code: code ?? 255, stdout: '', stderr: '' })));
     return { done, writeLine: (line: string) => child.stdin.write(`${line}\n`), end: () => child.stdin.end() };
