@@ -26,10 +26,12 @@ describe('a limited plan', () => {
   test('has exactly the steps of the hosts that are named, and what they need from here', () => {
     const limit = limited(['w-1'], 'w-2');
     expect(hostsOf(limit)).toEqual(['operator', 'w-1']);
+    // flanneld lets kube-proxy go first where it has to wait for cp-1.
+    const last = ({ id }: { id: string }): number => Number(id === 'w-1/flanneld/unit');
     const own = (context: Context) =>
-      stepsOf(context).flatMap((step) =>
-        step.host === 'w-1' ? [{ ...step, needs: step.needs.filter((id) => !id.startsWith('cp-1/')) }] : [],
-      );
+      stepsOf(context)
+        .flatMap((step) => (step.host === 'w-1' ? [{ ...step, needs: step.needs.filter((id) => !id.startsWith('cp-1/')) }] : []))
+        .toSorted((a, b) => last(a) - last(b));
     expect(own(limit)).toEqual(own(contextOf()));
     expect(stepsOf(limit).flatMap(({ host, summary: words }) => (host === 'operator' ? [words] : []))).toEqual([
       "make 6 certificate authorities, 6 shared secrets and the cluster's id",
