@@ -1,9 +1,9 @@
 import { bug } from '../base/errors.ts';
-import { sh } from '../base/quote.ts';
 import { LOCAL_BACKUPS } from '../config/schema.ts';
 import type { BackupSchedule, Bucket, Cluster } from '../config/cluster.ts';
 import type { Component, FileSpec, PackageUse } from './component.ts';
 import { etcdctlOfMember, SNAPSHOT_SCRIPT } from './etcd.ts';
+import { startTimer } from './timer.ts';
 import { BIN, isEtcdMember, UNITS } from './topology.ts';
 
 export const DIRECTORY = '/etc/slipway/backup';
@@ -32,13 +32,7 @@ echo "service $(systemctl is-active ${SERVICE})"
 for s_r in success failure; do sed "s/^/$s_r /;q" ${RESULTS}/$s_r 2>/dev/null; done`,
 };
 
-/** When a backup was due last, as systemd remembers it for timers that make up for what was missed. */
-const STAMP = `/var/lib/systemd/timers/stamp-${BACKUP_TIMER}`;
-
-/** A timer that runs goes by what its file says since. */
-export const START_TIMER = sh`own ${STAMP}
-systemctl daemon-reload
-systemctl restart ${BACKUP_TIMER}`;
+export const START_TIMER = startTimer(BACKUP_TIMER, SERVICE);
 
 /** What it needs of the distribution. */
 export const backupPackages = ({ backup: wanted }: Pick<Cluster, 'backup'>): readonly PackageUse[] =>

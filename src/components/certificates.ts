@@ -1,6 +1,7 @@
 import { sh } from '../base/quote.ts';
 import type { Component } from './component.ts';
 import { MEMBER_PKI } from './etcd.ts';
+import { startTimer } from './timer.ts';
 import { isControlPlane, KUBECTL, PKI, UNITS } from './topology.ts';
 
 const DIRECTORY = '/etc/slipway/certificates';
@@ -8,8 +9,6 @@ const SCRIPT = `${DIRECTORY}/look`;
 const SERVICE = 'slipway-certificates.service';
 const TIMER = 'slipway-certificates.timer';
 const AT_BOOT = `${UNITS}/timers.target.wants/${TIMER}`;
-/** When a look was due last, as systemd remembers it for timers that make up for what was missed. */
-const STAMP = `/var/lib/systemd/timers/stamp-${TIMER}`;
 
 /** Runs of Slipway renew what has less than ninety days left: who makes none for a month hears of it. */
 const DAYS = 60;
@@ -27,10 +26,7 @@ export const CERTIFICATES_PROBE = {
   script: `[ ! -e ${UNITS}/${TIMER} ] || echo "timer $(systemctl is-active ${TIMER})"`,
 };
 
-/** A timer that runs goes by what its file says since. */
-export const START_LOOKING = sh`own ${STAMP}
-systemctl daemon-reload
-systemctl restart ${TIMER}`;
+export const START_LOOKING = startTimer(TIMER, SERVICE);
 
 export const LOOK = sh`systemctl start ${SERVICE}`;
 
