@@ -3,6 +3,7 @@ import { groupBy } from '../base/group.ts';
 import { sh, type Shell } from '../base/quote.ts';
 import type { Runner } from '../remote/runner.ts';
 import type { Plan } from './plan.ts';
+import { VAR } from './state.ts';
 import type { FileAction, Step } from './step.ts';
 
 /**
@@ -52,8 +53,11 @@ export function objectDiffs(text: string): string {
 
 type ChangedText = Step & { action: FileAction & { content: { text: string } } };
 
+/** Not what we note for ourselves: that follows from all else. */
 function isChangedText(step: Step): step is ChangedText {
-  return step.action.kind === 'file' && !step.action.secret && 'text' in step.action.content && step.reason === 'content differs';
+  const { action, reason } = step;
+  if (action.kind !== 'file' || action.path.startsWith(`${VAR}/`)) return false;
+  return !action.secret && 'text' in action.content && reason === 'content differs';
 }
 
 function diffOf({ path, content }: ChangedText['action'], before: string): string {

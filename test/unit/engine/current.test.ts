@@ -1,5 +1,8 @@
 import { expect, test } from '@jest/globals';
-import { objectDiffs } from '../../../src/engine/current.ts';
+import { objectDiffs, readDiffs } from '../../../src/engine/current.ts';
+import { VAR } from '../../../src/engine/state.ts';
+import { scriptedHost } from '../../helpers/scripted-host.ts';
+import { stepOf } from '../../helpers/spelt.ts';
 
 test('differences of objects in the cluster are told without temporary files, and without what the API server counts', () => {
   const header = (name: string): string =>
@@ -10,4 +13,17 @@ test('differences of objects in the cluster are told without temporary files, an
     objectDiffs(`${header('apps.v1.Deployment.kube-system.coredns')}${counted}${scaled}${header('v1.Service.kube-system.dns')}${counted}`),
   ).toBe(`apps.v1.Deployment.kube-system.coredns\n${scaled.trimEnd()}`);
   expect(objectDiffs('')).toBe('');
+});
+
+test('of the files that change, those are not shown in which a host notes what is ours', async () => {
+  const steps = ['/etc/settings', `${VAR}/state.json`].map((path) =>
+    stepOf({
+      ...{ id: path, host: 'host-1', phase: 'files', lane: 'main', summary: `write ${path}`, reason: 'content differs' },
+      action: { kind: 'file', path, mode: '0600', owner: 'root:root', content: { text: 'new\n' } },
+    }),
+  );
+  const host = scriptedHost().on('cat', `${btoa('old\n')}\n`.repeat(2));
+  expect(await readDiffs({ digest: '', phases: [], steps }, async () => host)).toEqual({
+    '/etc/settings': expect.stringContaining('-old\n+new'),
+  });
 });
