@@ -168,7 +168,9 @@ for f_u in firewalld ufw docker nftables fapolicyd; do
   for f_p in /etc/systemd/system/*.target.wants/$f_u.service; do [ -e "$f_p" ] && f_say "$f_u" enabled; done
 done
 grep -rqsF /opt/slipway/ /etc/fapolicyd && f_say fapolicyd-rules enabled
-[ -d /run/systemd/system ] && systemctl show -p Id -p ActiveState firewalld.service ufw.service docker.service nftables.service fapolicyd.service NetworkManager.service systemd-networkd.service
+# `systemctl show` has systemd tell all that it knows of each, which takes three times as long.
+set -- firewalld.service ufw.service docker.service nftables.service fapolicyd.service NetworkManager.service systemd-networkd.service
+[ -d /run/systemd/system ] && for f_v in $(systemctl is-active "$@"); do printf 'Id=%s\nActiveState=%s\n' "$1" "$f_v"; shift; done
 grep -s '^ENABLED=' /etc/ufw/ufw.conf
 
 f_section sockets
