@@ -14,15 +14,18 @@ export async function slipway(lab, { name, verb = ['apply'], done }) {
   writeFileSync(file, '');
   const began = Date.now();
   const watching = done && whenWritten(file, '"stage":"verify"', done);
+  let dnsSeen;
+  const watchingDns = whenWritten(file, DNS_APPLIED, () => (dnsSeen = untilDnsIsReady(lab)));
   const run = await measured([...lab.slipway, ...verb, '-f', lab.clusterFile, '--yes', '--events', file], { name, cwd: lab.work });
   watching?.end();
+  watchingDns.end();
   await run.end();
   if (run.code !== 0) throw new Error(`slipway ${verb.join(' ')} ended with code ${run.code}:\n${run.output}`);
   const events = readFileSync(file, 'utf8')
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line));
-  const found = read(events, { began, ready: await readyAt(lab) });
+  const found = read(events, { began, ready: await readyAt(lab, await dnsSeen) });
   return {
     ...found,
     seconds: rounded(run.seconds),
@@ -50,17 +53,33 @@ function whenWritten(file, text, then) {
   };
 }
 
+/** How the event begins. */
+const DNS_APPLIED = '"step.done","step":{"id":"cp-1/addons/coredns"';
+
+/** Resolves with the moment, in ms, at which a watch has seen both pods of CoreDNS Ready, as the scripts see it; with Infinity if it has not. */
+const untilDnsIsReady = (lab) =>
+  lab
+    .ssh(lab.addresses[0], `${KUBECTL} -n kube-system wait deployment coredns '--for=jsonpath={.status.readyReplicas}=2' --timeout=60s`)
+    .then(
+      () => Date.now(),
+      () => Infinity,
+    );
+
 /**
- * When the last node and the last pod of CoreDNS became Ready, in ms, as the API server noted it: a verify that has seen it comes later. It notes whole
- * seconds, so this is up to one second late.
+ * When the last node and the last pod of CoreDNS were Ready for certain, in ms: a verify that has seen it comes later. The API server notes whole
+ * seconds, so it is the end of that second, unless a watch has seen the pods before.
  */
-async function readyAt(lab) {
+async function readyAt(lab, dnsSeen = Infinity) {
   const stdout = await lab.ssh(
     lab.addresses[0],
     `${KUBECTL} get nodes -o json; ${KUBECTL} -n kube-system get pods -l k8s-app=kube-dns -o json`,
   );
   const [nodes, pods] = stdout.split(/(?<=^})\n/m).map((text) => (text.trim() === '' ? undefined : JSON.parse(text)));
-  const ready = [...nodes.items, ...pods.items].map(({ status }) => status.conditions.find(({ type }) => type === 'Ready'));
+  return Math.max(lastReady(nodes), Math.min(lastReady(pods), dnsSeen));
+}
+
+function lastReady({ items }) {
+  const ready = items.map(({ status }) => status.conditions.find(({ type }) => type === 'Ready'));
   if (ready.some((condition) => condition?.status !== 'True')) throw new Error('not everything is Ready');
   return Math.max(...ready.map(({ lastTransitionTime }) => Date.parse(lastTransitionTime))) + 1000;
 }
