@@ -1,6 +1,7 @@
 import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { KUBECTL } from '../dist/src/components/topology.js';
+import { addonStep } from '../dist/src/phases/steps/step-ids.js';
 import { criticalPath, unitTimes } from './critical-path.mjs';
 import { measured } from './measure.mjs';
 import { megabytes, rounded } from './results.mjs';
@@ -54,7 +55,7 @@ function whenWritten(file, text, then) {
 }
 
 /** How the event begins. */
-const DNS_APPLIED = '"step.done","step":{"id":"cp-1/addons/coredns"';
+const DNS_APPLIED = `"step.done","step":{"id":"${addonStep({ name: 'cp-1' }, 'coredns')}"`;
 
 /** Resolves with the moment, in ms, at which a watch has seen both pods of CoreDNS Ready, as the scripts see it; with Infinity if it has not. */
 const untilDnsIsReady = (lab) =>
