@@ -14,7 +14,8 @@ export const ports: PreflightCheck = {
             (address === undefined || [address, '*'].includes(socket.address)) &&
             // Of the kernel's own UDP sockets (VXLAN, WireGuard) flanneld makes use, or replaces them.
             !(socket.process === '' && protocol === 'udp') &&
-            !(ours && context.ownProcesses.has(socket.process)),
+            // ss reads the processes before the sockets: that of a daemon which starts or ends at that moment is nobody's.
+            !(ours && (socket.process === '' || context.ownProcesses.has(socket.process))),
         );
         if (holder === undefined) return [];
         const at = `${holder.address === '*' ? '' : `${holder.address}:`}${port}`;

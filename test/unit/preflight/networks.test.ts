@@ -56,6 +56,10 @@ describe('ports', () => {
     expect(findings({ facts: { 'w-1': listening(8472, 'vxlan-agent', 'udp') } })).toHaveLength(1);
   });
 
+  test('on a host of ours, a holder without a name is a daemon that is just starting or ending', () => {
+    expect(findings({ facts: { 'cp-1': all(listening(6444, '', 'tcp', '127.0.0.1'), ours) } })).toEqual([]);
+  });
+
   test('a name server of the host that listens elsewhere is in nobody’s way', () => {
     const cluster = clusterOf('  addons: { coredns: { nodeLocalCache: true } }');
     expect(findings({ cluster, facts: { 'w-1': listening(53, 'systemd-resolve', 'udp', '127.0.0.53') } })).toEqual([]);
