@@ -247,12 +247,9 @@ function readControllers(version1: readonly string[], version2: string | undefin
 /** Names that are enabled or active; `ufw-enabled` is what ufw itself says, whose unit runs also when it is off. */
 function readServices(lines: readonly string[]): Set<string> {
   const found = new Set<string>();
-  let unit = '';
   for (const line of lines) {
-    const [, id] = /^Id=(.*)\.service$/.exec(line) ?? [];
-    if (id !== undefined) unit = id;
-    else if (line === 'ActiveState=active' || line === 'ActiveState=reloading') found.add(unit);
-    else if (line.endsWith(' enabled')) found.add(line.slice(0, -8));
+    const [, name] = /^(\S+) (?:enabled|active|reloading)$/.exec(line) ?? [];
+    if (name !== undefined) found.add(name);
     else if (/^ENABLED=["']?yes/.test(line)) found.add('ufw-enabled');
   }
   return found;

@@ -169,8 +169,8 @@ for f_u in firewalld ufw docker nftables fapolicyd; do
 done
 grep -rqsF /opt/slipway/ /etc/fapolicyd && f_say fapolicyd-rules enabled
 # `systemctl show` has systemd tell all that it knows of each, which takes three times as long.
-set -- firewalld.service ufw.service docker.service nftables.service fapolicyd.service NetworkManager.service systemd-networkd.service
-[ -d /run/systemd/system ] && for f_v in $(systemctl is-active "$@"); do printf 'Id=%s\nActiveState=%s\n' "$1" "$f_v"; shift; done
+set -- firewalld ufw docker nftables fapolicyd NetworkManager systemd-networkd
+[ -d /run/systemd/system ] && for f_v in $(systemctl is-active "$@"); do f_say "$1" "$f_v"; shift; done
 grep -s '^ENABLED=' /etc/ufw/ufw.conf
 
 f_section sockets

@@ -333,7 +333,7 @@ describe('what other hosts print', () => {
   });
 
   test('firewalld counts when it is only enabled, ufw only when it says so itself', () => {
-    expect(parse({ services: 'firewalld enabled\nId=ufw.service\nActiveState=active', commands: 'ufw' }).firewall).toMatchObject({
+    expect(parse({ services: 'firewalld enabled\nufw active', commands: 'ufw' }).firewall).toMatchObject({
       firewalld: true,
       ufw: false,
     });
