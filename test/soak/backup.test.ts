@@ -102,4 +102,11 @@ describe('backups of three control planes', () => {
     }
     await lab.ok('verify');
   });
+
+  test('are due by another schedule as soon as the file has it', async () => {
+    await writeFile(clusterFile, (await readFile(clusterFile, 'utf8')).replace('keep: 2', '$&, schedule: yearly'));
+    await lab.ok('apply', '--yes');
+    const schedules = await lab.everywhere('systemctl show -p TimersCalendar slipway-backup.timer');
+    expect(Object.values(schedules)).toEqual(SERVERS.map(() => expect.stringContaining('OnCalendar=*-01-01 00:00:00')));
+  });
 });
