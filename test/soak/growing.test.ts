@@ -39,7 +39,8 @@ async function served(event: string, work: () => Promise<unknown>): Promise<void
   const clients = await startClients(lab, 'w-1');
   await work();
   for (const [i, { requests, failed, gap }] of (await clients.end()).entries()) {
-    const seen = `${event}, ${MODES[i]} connections: ${failed.length} of ${requests} requests failed, longest gap ${gap.toFixed(1)} s`;
+    const reasons = [...new Set(failed.map(([, , why]) => why))];
+    const seen = `${event}, ${MODES[i]} connections: ${failed.length} of ${requests} requests failed, longest gap ${gap.toFixed(1)} s ${JSON.stringify(reasons)}`;
     process.stderr.write(`${seen}\n`);
     expect([seen, failed.length <= FAILED, gap <= GAP]).toEqual([seen, true, true]);
   }
