@@ -14,3 +14,9 @@ test.each(breakages)('verify names $name, and apply mends what is left of it', a
   await lab.ok('apply', '--yes');
   expect((await verify(lab)).failed).toEqual({});
 });
+
+test('verify waits for a CoreDNS that hears nothing of the API for most of a minute', async () => {
+  const rule = 'POSTROUTING -t mangle -p tcp --sport 6443 -d 10.244.0.0/16 -j DROP';
+  await lab.everywhere(`iptables -w -I ${rule} && systemd-run --on-active=50 --timer-property=AccuracySec=1s iptables -w -D ${rule}`);
+  expect((await verify(lab)).failed).toEqual({});
+});

@@ -113,5 +113,8 @@ function sideBySide(calls: readonly Shell[]): Shell {
 const AT_ONCE = 32;
 /** Seconds, more than three calls may take: on a busy host the first ones may be lost. */
 const POD_PATIENCE = 12;
-/** Seconds: a name that was asked for before CoreDNS had heard of it is unknown for half a minute, where a Corefile has its answers cached. */
-const DNS_PATIENCE = 35;
+/**
+ * Seconds for which CoreDNS may not know a new name when the API was away: it pauses for up to a minute before it watches again, is told that it has missed
+ * too much, and pauses once more before it lists (client-go, tools/cache/reflector.go).
+ */
+export const DNS_PATIENCE = 125;

@@ -9,7 +9,7 @@ import { freePort, hostPort } from './host-port.ts';
 import { TAKEOVER } from './leader.ts';
 import { outside, targetOf } from './outside.ts';
 import { someOf } from '../some-of.ts';
-import { callerScript, NAMESPACE_PREFIX, observerLabel, observerScript, unlabelledNamespace } from './trial-script.ts';
+import { callerScript, DNS_PATIENCE, NAMESPACE_PREFIX, observerLabel, observerScript, unlabelledNamespace } from './trial-script.ts';
 import type { Call, Trial, TrialPod, VerifyCheck, VerifyContext } from './verify.ts';
 
 /** Why there is no trial, where the check of the hosts says more. */
@@ -88,7 +88,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
       problem = `the trial on ${observer.name} does not come to an end`;
       stop();
     },
-    (2 * Math.max(context.patience, POD_START) + Math.max(context.patience, TAKEOVER) + GIVE_UP) * 1000,
+    (2 * Math.max(context.patience, POD_START) + Math.max(context.patience, TAKEOVER) + DNS_PATIENCE + GIVE_UP) * 1000,
   );
   try {
     const runner = await context.runner(observer.name);
@@ -196,7 +196,8 @@ async function callAll(
         patience: context.patience,
       });
       try {
-        const result = await (await context.runner(node)).run(script, { timeoutMs: (context.patience + 60) * 1000, signal: context.stop });
+        const timeoutMs = (Math.max(context.patience, DNS_PATIENCE) + 60) * 1000;
+        const result = await (await context.runner(node)).run(script, { timeoutMs, signal: context.stop });
         return [node, result.stdout.split('\n').flatMap(parseCall)];
       } catch (error) {
         return [node, [{ kind: 'host', to: '-', ok: false, answer: messageOf(error) }]];

@@ -147,8 +147,10 @@ describe('the caller of a node', () => {
 
   test('finds the domains of the node in which every name leads somewhere', async () => {
     const resolver = createSocket('udp4', (query, { port }) => {
-      const wild = query.includes('\x04corp\x04test\0') && !query.includes('echo');
-      const header = Buffer.from([1, 2, 0x81, wild ? 0x80 : 0x83, 0, 1, 0, wild ? 1 : 0, 0, 0, 0, 0]);
+      const wild = query.includes('\x04corp\x04test\0');
+      // The name of the Service is refused: one that is not known would be waited for.
+      const code = wild ? 0x80 : query.includes('echo') ? 0x85 : 0x83;
+      const header = Buffer.from([1, 2, 0x81, code, 0, 1, 0, wild ? 1 : 0, 0, 0, 0, 0]);
       const answer = Buffer.from(wild ? [0xc0, 12, 0, 1, 0, 1, 0, 0, 0, 5, 0, 4, 192, 0, 2, 1] : []);
       resolver.send(Buffer.concat([header, query.subarray(12), answer]), port, '127.0.0.1');
     });
