@@ -46,17 +46,22 @@ const labelOf = async (state: State): Promise<string> => `${labName(state)}-${(a
 const resultFile = (label: string): string => join(tmpdir(), `slipway-${label}.json`);
 
 /** Until a kubelet has told of its node since it was started, the API has what it said before: also that it is ready. */
-const TOLD = `s_told() {
-  systemctl is-active -q kubelet || return
-  s_since=$(date -u -d "$(TZ=UTC systemctl show -P ActiveEnterTimestamp kubelet)" +%FT%TZ)
-  ${KUBECTL} get nodes -o jsonpath='{range .items[*]}{.status.conditions[?(@.type=="Ready")].lastHeartbeatTime} {.status.conditions[?(@.type=="Ready")].status}{"\\n"}{end}' |
-    awk -v since="$s_since" '$1 < since || $2 != "True" { left++ } END { exit NR == 0 || left > 0 }'
+export async function readyAgain(lab: TestLab, node: string): Promise<void> {
+  const since = await lab.on(
+    node,
+    `until systemctl is-active -q kubelet; do sleep 1; done
+date -u -d "$(TZ=UTC systemctl show -P ActiveEnterTimestamp kubelet)" +%FT%TZ`,
+  );
+  await lab.on(
+    'cp-1',
+    `until ${KUBECTL} get node ${node} -o jsonpath='{range .status.conditions[?(@.type=="Ready")]}{.lastHeartbeatTime} {.status}{end}' 2>/dev/null |
+  awk '$1 >= "${since}" && $2 == "True" { ready = 1 } END { exit !ready }'; do sleep 1; done`,
+  );
 }
-until s_told 2>/dev/null; do sleep 1; done`;
 
 /** Its hosts have just started: what waits for something else needs a moment, on a machine with much to do a long one. */
 export async function well(lab: TestLab): Promise<TestLab> {
-  await lab.on('cp-1', TOLD);
+  await Promise.all(Object.keys(await lab.everywhere('true')).map((node) => readyAgain(lab, node)));
   for (let looks = 1; looks < 4; looks++) if ((await lab.slipway('verify')).exitCode === 0) return lab;
   await lab.ok('verify');
   return lab;

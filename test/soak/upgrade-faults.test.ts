@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { KUBECTL } from '../../src/components/topology.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { watched, type Running } from '../helpers/apply.ts';
+import { readyAgain } from '../helpers/installed-lab.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { installAt, kubeletVersions, NEW, OLD } from '../helpers/versions.ts';
 
@@ -37,9 +37,8 @@ const faults: Fault[] = [
     strike: (host) => powerOff({ name: lab.name, host }),
     async heal(host) {
       await powerOn({ name: lab.name, host });
-      await lab.on('cp-1', `timeout 120 sh -c 'until ${KUBECTL} get --raw /readyz; do sleep 1; done'`);
       await lab.on(host, 'timeout 120 systemctl is-system-running --wait');
-      await lab.kubectl('wait --for=condition=Ready nodes --all --timeout=120s');
+      await readyAgain(lab, host);
     },
   },
   {
