@@ -65,6 +65,7 @@ systemctl restart --no-block kube-controller-manager.service kube-scheduler.serv
 function restoreScript(context: Context, host: Host): Shell {
   const script: Shell = context.render('etcd/restore.sh.hbs', {
     etcdctl: LOCAL_ETCDCTL,
+    member: quote(`${host.name}=${peerUrl(host)}`),
     api: isControlPlane(host),
     untilHealthy: untilDone('s_healthy', 120),
   });

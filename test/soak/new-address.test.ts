@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { sh } from '../../src/base/quote.ts';
+import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 
 let lab: TestLab;
@@ -12,7 +13,7 @@ beforeAll(async () => {
 });
 afterAll(() => lab.down());
 
-test('a single control plane whose host has another address goes on with its data, and all nodes find it', async () => {
+test('a single control plane whose host has another address goes on with its data, all nodes find it, and it can be restored', async () => {
   const [file, known] = [join(lab.directory, 'cluster.yaml'), join(lab.directory, 'known_hosts')];
   const text = await readFile(file, 'utf8');
   const old = /name: cp-1, +address: ([\d.]+)/.exec(text)![1]!;
@@ -34,5 +35,10 @@ test('a single control plane whose host has another address goes on with its dat
   expect(await on(now, '/opt/slipway/bin/kubectl --kubeconfig=/etc/kubernetes/admin.conf get configmap kept -o name')).toBe(
     'configmap/kept',
   );
+  await lab.ok('verify');
+
+  // What the member was first started with has the old address for ever. With a second one that is nowhere, etcd has no quorum.
+  await on(now, `${LOCAL_ETCDCTL} member add cp-9 --peer-urls=https://${old}:2380`);
+  await lab.ok('restore', '--from-member', 'cp-1', '--confirm', lab.name);
   await lab.ok('verify');
 });
