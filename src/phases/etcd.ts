@@ -9,7 +9,7 @@ import { stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { untilDone } from './steps/manifests.ts';
-import { hasData, hasLostData, knownMembers, peerUrl, type KnownMembers, type Member } from '../view/members.ts';
+import { hasData, hasLostData, knownMembers, peerUrl, refuseSplitEtcd, type KnownMembers, type Member } from '../view/members.ts';
 import { rolledOut } from './rollout/index.ts';
 import { runningOn } from '../view/running.ts';
 import { admissionStep, unitStep } from './steps/step-ids.ts';
@@ -23,6 +23,7 @@ export const etcd: Phase<Context> = {
     'Starts all etcd members of a new cluster together, and restarts members that serve one after the other; adds later ones one at a time, as learners that are promoted when they have caught up.',
   plan(context) {
     const installations = install(context, component);
+    refuseSplitEtcd(context);
     const known = knownMembers(context);
     refuseLostData(context, known);
     if (!known) refuseUnknown(context);

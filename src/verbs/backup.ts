@@ -8,7 +8,7 @@ import { etcdMembers } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { stateOf, type Context } from '../phases/context/context.ts';
 import { ownIdentity } from '../phases/context/identity.ts';
-import { hasData } from '../view/members.ts';
+import { hasData, refuseSplitEtcd } from '../view/members.ts';
 import { versionsOf } from '../view/running.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { keptByOperator } from './state-copies.ts';
@@ -47,6 +47,7 @@ export async function backup(open: OpenCluster, { output, lock }: BackupOptions)
 }
 
 function memberToAsk(context: Context): Host {
+  refuseSplitEtcd(context);
   const found = etcdMembers(context.cluster).find(
     (host) => hasData(context, host) && stateOf(context, host).units['etcd.service']?.active === 'active',
   );

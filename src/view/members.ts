@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { SlipwayError } from '../base/errors.ts';
+import { list } from '../base/words.ts';
 import { ETCDCTL, HAS_SERVED } from '../components/etcd.ts';
 import { controlPlanes, nodeAddress } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -89,6 +90,28 @@ export function knownMembers(observed: Observed): KnownMembers | undefined {
   return controlPlanes(observed.cluster)
     .map((by) => ({ by, members: membersFrom(observed, by) }))
     .find(({ members }) => members.length > 0);
+}
+
+/**
+ * Members that were given up in a restore, and start again, may be a majority among themselves: then there are two etcds, each with data of its own, and
+ * nobody but the operator knows which is the cluster's. Throws ETCD_SPLIT (refused).
+ */
+export function refuseSplitEtcd(observed: Observed): void {
+  const views = controlPlanes(observed.cluster).map((by) => ({ by, members: membersFrom(observed, by) }));
+  const has = ({ members }: KnownMembers, host: Host): boolean => members.some((member) => member.peerUrl === peerUrl(host));
+  const serving = views.filter((view) => has(view, view.by)).map(({ by }) => by);
+  for (const view of views.filter(({ members }) => members.length > 0)) {
+    const apart = serving.filter((host) => !has(view, host)).map(({ name }) => name);
+    if (apart.length === 0) continue;
+    throw new SlipwayError(`there are two etcds: one answers on ${view.by.name}, and another on ${list(apart)}`, {
+      code: 'ETCD_SPLIT',
+      category: 'refused',
+      where: { host: apart[0]! },
+      hint:
+        `the first does not have ${list(apart)} among its members, as after a restore without them. Stop the one whose data are to be given up ` +
+        '(systemctl stop etcd, on each of its hosts), and run the command again',
+    });
+  }
 }
 
 /** They are named in commands on other hosts. One that is left out would be missing where the quorum is counted. */

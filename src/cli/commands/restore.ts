@@ -89,6 +89,7 @@ async function fromMember(from: { member: string; othersAreGone: boolean }, call
         `${member} is etcd’s only member, and the API answers. Next, one after the other:`,
         ...lost.map((host) => `  slipway remove ${host.name} --dead`),
         '  slipway verify',
+        'Keep the lost ones from starting again as they are: together they could go on as a second cluster, with the old data.',
         'Then join new control planes. The data as they were stay on the host, in /var/lib/etcd/before-restore-*: slipway restore --discard deletes them.',
       ]),
     );

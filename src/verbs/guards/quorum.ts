@@ -9,7 +9,7 @@ import type { Removal } from '../../phases/remove/removal.ts';
 import { cautions } from '../../phases/reset/limited.ts';
 import { serves } from '../../phases/rollout/turn.ts';
 import { unitStep } from '../../phases/steps/step-ids.ts';
-import { healthyMembers, knownMembers, MEMBER_HEALTH, quorumOf } from '../../view/members.ts';
+import { healthyMembers, knownMembers, MEMBER_HEALTH, quorumOf, refuseSplitEtcd } from '../../view/members.ts';
 import { refuseUnsafe } from './leaving.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 
@@ -27,8 +27,9 @@ export async function protectTheRest(context: Context, open: OpenCluster): Promi
   for (const caution of cautions(context, await answeringMembers(context, open))) open.emit({ code: 'warning', ...caution });
 }
 
-/** Names of etcd's members that answer, as the control plane sees them that told of them. */
+/** Names of etcd's members that answer, as the control plane sees them that told of them. Throws ETCD_SPLIT (refused). */
 async function answeringMembers(context: Context, { runner }: Pick<OpenCluster, 'runner'>): Promise<Set<string>> {
+  refuseSplitEtcd(context);
   const known = knownMembers(context);
   if (known === undefined) return new Set();
   return healthyMembers(known, (await (await runner(known.by.name)).run(MEMBER_HEALTH)).stdout);

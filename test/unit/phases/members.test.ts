@@ -106,6 +106,18 @@ describe('members of etcd', () => {
     expect(forget!.action).toMatchObject({ script: expect.stringContaining('/etc/etcd/has-served') });
   });
 
+  test('that a restore gave up, and that answer as an etcd of their own, are taken for the cluster no more than the one that was left', () => {
+    const [old, restored] = [controlPlanes(['cp-1', 'w-1', 'w-2']), controlPlanes(['w-1'])];
+    const split = { ...old, states: { ...old.states, 'w-1': restored.states['w-1']! } };
+    const refused: object = expect.objectContaining({
+      code: 'ETCD_SPLIT',
+      category: 'refused',
+      message: 'there are two etcds: one answers on w-1, and another on cp-1',
+    });
+    expect(() => etcdSteps(split)).toThrow(refused);
+    expect(() => etcdSteps({ ...old, states: { ...old.states, 'w-1': old.states['cp-1']! } })).not.toThrow();
+  });
+
   test('that were removed and have come back lose their old data before they are added again', () => {
     const steps = etcdSteps(controlPlanes(['cp-1', 'w-1'], { data: ['cp-1', 'w-1', 'w-2'] }));
     const [forget, add] = ['w-2/etcd/forget', 'cp-1/etcd/add-w-2'].map((id) => steps.find((step) => step.id === id)!);
