@@ -1,3 +1,4 @@
+import semver from 'semver';
 import { podAddresses } from '../config/rules/network.ts';
 import type { Component } from './component.ts';
 import { cgroupDriver, containerdPlace } from './containerd.ts';
@@ -24,6 +25,14 @@ const MOST_PODS = 110;
 /** Seconds that pods have when the host goes down: all of it, and the last part for those that the cluster cannot be without. Ordinary ones get the 30 that most ask for. */
 const SHUTDOWN = { all: 60, critical: 15 };
 
+/**
+ * cAdvisor, which is in the kubelet, asks the containerd in the usual place whose a container is. Where that is somebody else's, a flag tells it of ours;
+ * from this version on there is no such flag, and the runtime measures the pods instead.
+ *
+ * @see https://kubernetes.io/docs/reference/instrumentation/cri-pod-container-metrics/
+ */
+const NO_CADVISOR_FLAGS = '1.37.0';
+
 export const kubelet: Component = {
   name: 'kubelet',
   summary: 'The agent that runs a node’s pods.',
@@ -32,7 +41,7 @@ export const kubelet: Component = {
   ownedPaths: ['/var/lib/kubelet/config.yaml', DROP_INS, `${UNITS}/kubelet.service`, `${LOGIND}/slipway.conf`],
   sharedPaths: ['/var/lib/kubelet'],
   leaves: { chains: ['KUBE'], mounts: ['/var/lib/kubelet/*'] },
-  declare({ cluster, host, facts }) {
+  declare({ cluster, host, facts, versions }) {
     const runtime = containerdPlace(facts);
     const cached = hasDnsCache(cluster);
     const identity = { name: 'kubelet', user: `system:node:${host.name}`, groups: ['system:nodes'], server: nodeApiServer(cluster) };
@@ -61,6 +70,7 @@ export const kubelet: Component = {
               address: nodeAddress(host),
               cgroupDriver: cgroupDriver(facts),
               cgroupV1: facts.kernelFeatures.cgroup === 1,
+              statsFromRuntime: facts.containerdBeside && semver.gte(versions.kubernetes, NO_CADVISOR_FLAGS),
               resolvConf: facts.resolvConf.path,
               maxPods: Math.min(MOST_PODS, podAddresses(cluster.network)),
               reserved: reservedFor(facts, { controlPlane: isControlPlane(host) }),
@@ -121,8 +131,7 @@ export const kubelet: Component = {
           { name: 'kubeconfig', value: KUBELET_KUBECONFIG },
           ...(isRenamed(host, facts) ? [{ name: 'hostname-override', value: host.name }] : []),
           { name: 'node-ip', value: nodeAddress(host) },
-          // Deprecated, and without a successor: cAdvisor, which is in the kubelet, would talk to the other containerd.
-          ...(facts.containerdBeside ? [{ name: 'containerd', value: runtime.socket }] : []),
+          ...(facts.containerdBeside ? [{ name: 'containerd', value: runtime.socket, until: NO_CADVISOR_FLAGS }] : []),
         ],
       },
       ports: [

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { KUBECTL } from '../../src/components/topology.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { difference } from '../helpers/fingerprint.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
@@ -34,6 +35,17 @@ describe('a host with docker, which drops what it does not forward itself', () =
     await lab.ok('apply', '--yes');
     expect(await lab.on('w-1', PROCESSES)).toBe(processes);
     expect(difference(before, await lab.on('w-1', RULES)).filter((line) => line.startsWith('-'))).toEqual([]);
+  });
+
+  test('tells what its pods use, and by their names', async () => {
+    const told = (path: string, what: string): Promise<string> =>
+      lab.on(
+        'cp-1',
+        `for n in $(seq 60); do ${KUBECTL} get --raw /api/v1/nodes/w-1/proxy/${path} | grep -m1 '${what}' && exit; sleep 1; done; exit 1`,
+      );
+    await told('metrics/resource', '^container_memory_working_set_bytes{container="coredns"');
+    await told('metrics/cadvisor', '^container_cpu_usage_seconds_total{.*pod="coredns-');
+    await told('metrics/cadvisor', '^container_network_receive_bytes_total{.*pod="coredns-');
   });
 
   test('is so after docker was restarted, and after a loss of power', async () => {
