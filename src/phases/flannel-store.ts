@@ -1,13 +1,12 @@
 import { sha256Of } from '../base/digest.ts';
-import { SlipwayError } from '../base/errors.ts';
 import { quote, sh } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { ETCDCTL } from '../components/etcd.ts';
 import { etcdStore, flannelConfig } from '../components/flanneld.ts';
-import { etcdMembers, isNode, leasesInEtcd } from '../components/topology.ts';
+import { etcdMembers, leasesInEtcd } from '../components/topology.ts';
 import type { Phase } from '../engine/phase.ts';
 import type { Desired } from '../engine/step.ts';
-import { plannedHosts, stateOf, type Context } from './context/context.ts';
+import type { Context } from './context/context.ts';
 import { untilDone } from './steps/manifests.ts';
 import { observerOf } from './nodes.ts';
 import { flannelStoreStep } from './steps/step-ids.ts';
@@ -35,7 +34,6 @@ export const flannelStore: Phase<Context> = {
   summary: 'With network.flannel.store etcd: gives flannel a user and a prefix of its own in etcd.',
   plan(context) {
     const { cluster } = context;
-    refuseOtherStore(context);
     const observer = observerOf(context);
     if (!leasesInEtcd(cluster) || !observer) return [];
     const all = ['root', 'kube-apiserver', ...etcdMembers(cluster).map(({ name }) => name)];
@@ -65,26 +63,6 @@ function storeScript(all: readonly string[], config: string): string {
   const { user, prefix } = etcdStore;
   const store = scriptOf('phases/flannel-store', { FLANNEL: user, PREFIX: prefix, CONFIG: config });
   return `${CALL}\n${store}${untilDone(sh`s_store ${all}`, 120)}`;
-}
-
-/** The subnets of nodes would be others, and every pod would have to be made again. Throws NETWORK_STORE_FIXED (refused). */
-function refuseOtherStore(context: Context): void {
-  const other = plannedHosts(context).find((host) => {
-    const { files, units } = stateOf(context, host);
-    return (
-      isNode(host) && units['flanneld.service']?.loaded === true && (files[etcdStore.key] !== undefined) !== leasesInEtcd(context.cluster)
-    );
-  });
-  if (!other) return;
-  throw new SlipwayError(
-    `network.flannel.store is ${context.cluster.network.flannel.store}, and flannel on ${other.name} keeps its leases in the other one`,
-    {
-      code: 'NETWORK_STORE_FIXED',
-      category: 'refused',
-      where: { host: other.name },
-      hint: 'It cannot be changed while the cluster lives, because every pod would get another address: write what it was.',
-    },
-  );
 }
 
 /** Shell text that takes a host's subnet out of the store. */

@@ -71,5 +71,5 @@ test('a second control plane joins etcd as its users know it, and leaves', async
 test('another store is refused while the cluster lives', async () => {
   await writeFile(clusterFile, (await readFile(clusterFile, 'utf8')).replace('store: etcd', 'store: kubernetes'));
   const { exitCode, stderr } = await lab.slipway('apply', '--yes');
-  expect([exitCode, stderr]).toEqual([5, expect.stringContaining('NETWORK_STORE_FIXED')]);
+  expect([exitCode, stderr]).toEqual([5, expect.stringContaining('FIELD_FIXED')]);
 });
