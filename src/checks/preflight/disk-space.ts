@@ -16,7 +16,7 @@ const needs: readonly { path: string; least: number; better: number; onlyFor?: (
 ];
 
 /** The kubelet's own eviction thresholds (imagefs.available<15%, nodefs.available<10%): below, it evicts pods and admits none. */
-const eviction: readonly { path: string; share: number }[] = [
+export const eviction: readonly { path: string; share: number }[] = [
   { path: '/var/lib/containerd', share: 0.15 },
   { path: '/var/lib/kubelet', share: 0.1 },
 ];
