@@ -24,6 +24,8 @@ export interface Facts {
   productUuid: string | undefined;
   /** Changes at every boot; in a container, whose kernel does not reboot with it, completed by the start of process 1. */
   bootId: string;
+  /** Seconds since process 1 was started. Missing: it cannot be told. */
+  uptime?: number | undefined;
   /** Whether it is a container (nspawn, LXC, docker) whose kernel belongs to somebody else. Missing: it is not. */
   container?: string | undefined;
   cpus: number;

@@ -49,6 +49,7 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
       files.get('/proc/sys/kernel/random/boot_id') ?? '',
       ...(container === undefined ? [] : [startTime(files.get('/proc/1/stat') ?? '')]),
     ].join('/'),
+    uptime: readUptime(files),
     container,
     cpus: Math.max(1, wholeNumber(values.get('cpus'))),
     memory: { total: kib('MemTotal'), available: kib('MemAvailable') },
@@ -203,6 +204,12 @@ function readOs(lines: readonly string[]): Facts['os'] {
 /** Field 22 of proc_pid_stat(5), counted behind the command name, which may hold spaces. */
 function startTime(stat: string): string {
   return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
+}
+
+/** The kernel of a container is older than the container. The start of a process is in hundredths of a second (USER_HZ): proc_pid_stat(5). */
+function readUptime(files: ReadonlyMap<string, string>): number | undefined {
+  const seconds = Number.parseFloat(files.get('/proc/uptime') ?? '') - Number.parseInt(startTime(files.get('/proc/1/stat') ?? '')) / 100;
+  return seconds >= 0 ? seconds : undefined;
 }
 
 /** `date +%s%N`, which busybox prints without the fraction, in milliseconds. */

@@ -5,14 +5,19 @@ import { checkCode } from '../checks/check.ts';
 import { glance, quickVerify, verify as everyCheck, type Answer } from '../checks/verify/index.ts';
 import type { VerifyContext } from '../checks/verify/verify.ts';
 import type { Cluster } from '../config/cluster.ts';
+import type { Facts } from '../facts/facts.ts';
 import type { Context } from '../phases/context/context.ts';
 import { identityProblem } from './guards/identity.ts';
 import type { OpenCluster } from './open/cluster.ts';
 
-/** Seconds that a cluster which was just installed may need until everything runs. */
-const PATIENCE_AFTER_RUN = 90;
+/** Seconds that a cluster which was just installed, or a host that has just booted, may need until everything runs. */
+const COMING_UP = 90;
 /** Seconds for a cluster that is said to run. */
 const PATIENCE = 10;
+
+/** Seconds that checks wait on hosts to which nothing was done: longer while one of them may still be coming up. */
+export const patienceWith = (hosts: readonly Pick<Facts, 'uptime'>[]): number =>
+  Math.max(PATIENCE, ...hosts.map(({ uptime = COMING_UP }) => Math.ceil(COMING_UP - uptime)));
 
 /** Checks that the cluster really works, as far as its hosts can be read. Throws only when it was interrupted. */
 export async function verify(open: OpenCluster, { deep }: { deep: boolean }): Promise<VerifyReport> {
@@ -112,7 +117,7 @@ function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, 
       .map(({ name }) => name),
     statesAreCurrent: current,
     identityProblem: problem,
-    patience: current ? PATIENCE : PATIENCE_AFTER_RUN,
+    patience: current ? patienceWith(Object.values(facts)) : COMING_UP,
   };
 }
 

@@ -8,7 +8,7 @@ f_directories='/ /opt /var/lib /var/lib/etcd /var/lib/containerd /var/lib/kubele
 # What daemons keep under a fixed name, which has to be the real one: mounts of pods are found by it.
 f_fixed='/opt/slipway /var/lib/slipway /var/lib/etcd /var/lib/kubelet /var/lib/containerd /var/lib/slipway-containerd'
 # One-line files that are facts themselves.
-f_files='/proc/sys/kernel/hostname /proc/1/comm /proc/1/stat /etc/machine-id /sys/class/dmi/id/product_uuid
+f_files='/proc/sys/kernel/hostname /proc/1/comm /proc/1/stat /proc/uptime /etc/machine-id /sys/class/dmi/id/product_uuid
 /proc/sys/kernel/random/boot_id /run/systemd/container /sys/fs/selinux/enforce /proc/sys/fs/inotify/max_user_instances
 /sys/fs/cgroup/cgroup.controllers'
 f_any='vxlan|overlay|br_netfilter|wireguard|ip_vs|nf_tables'

@@ -210,6 +210,15 @@ describe('what other hosts print', () => {
     expect([facts.bootId, facts.productUuid, facts.container]).toEqual(['abc', '4c4c4544-0042', undefined]);
   });
 
+  test.each([
+    ['a machine', 3, 499.97],
+    ['a container', 48_000, 20],
+    ['a container that is told another uptime than its kernel’s', 90_000, undefined],
+  ])('%s is up since its first process started', (_, ticks, seconds) => {
+    const stat = `1 (systemd) S ${'0 '.repeat(18)}${ticks} 0`;
+    expect(parse({ files: `/proc/uptime:500.00 900.00\n/proc/1/stat:${stat}` }).uptime).toBe(seconds);
+  });
+
   test('cgroup v2 has its own list of controllers, which may be empty', () => {
     expect(
       parse({ values: 'cgroup 2', files: '/sys/fs/cgroup/cgroup.controllers:cpuset cpu io memory pids' }).kernelFeatures,

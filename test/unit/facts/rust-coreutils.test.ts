@@ -45,7 +45,7 @@ describe('with the tools that are written in Rust', () => {
         encoding: 'utf8',
         env: { ...process.env, PATH: `${path}${process.env['PATH']}` },
       });
-      const { clock, memory, disks, listening: _, ...lasting } = parseFacts(stdout, 0);
+      const { clock, memory, disks, listening: _, uptime: _uptime, ...lasting } = parseFacts(stdout, 0);
       expect(Math.abs(clock.host - Date.now())).toBeLessThan(60_000);
       return { ...lasting, memory: memory.total, disks: disks.map(({ free: _free, ...disk }) => disk) };
     };

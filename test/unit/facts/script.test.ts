@@ -36,6 +36,7 @@ describe('the facts script on this machine', () => {
       expect(facts.init).toBe(readFileSync('/proc/1/comm', 'utf8').trim());
       expect(facts.bootId.startsWith(readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim())).toBe(true);
       expect(facts.kernelFeatures.inotifyInstances).toBe(Number(readFileSync('/proc/sys/fs/inotify/max_user_instances', 'utf8')));
+      expect(facts.uptime).toBeGreaterThan(0);
       expect(facts.memory.total).toBeGreaterThan(facts.memory.available);
       expect(facts.disks.map(({ path }) => path)).toContain('/var/lib/containerd');
       expect(facts.disks.every(({ free, total }) => total > 0 && free <= total)).toBe(true);
