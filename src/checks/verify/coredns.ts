@@ -3,6 +3,7 @@ import { isControlPlane, KUBECTL } from '../../components/topology.ts';
 import { readAnswer } from '../../view/answer.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { asked } from './health.ts';
+import { settled } from './settled.ts';
 import { CONTAINER_STATE, failing, notTried, verdict, warning, type VerifyCheck, type VerifyContext } from './verify.ts';
 
 const deploymentSchema = z.object({
@@ -14,6 +15,12 @@ const deploymentSchema = z.object({
 const ALL_PODS = 'rollout status';
 const ANY_POD = "wait '--for=jsonpath={.status.availableReplicas}'";
 
+const LOOK = `${KUBECTL} get --raw /apis/apps/v1/namespaces/kube-system/deployments/coredns --request-timeout=10s
+echo; echo '@pods'
+${KUBECTL} -n kube-system get pods -l k8s-app=kube-dns --request-timeout=10s -o go-template='{{range .items}}{{.metadata.name}} on {{with .spec.nodeName}}{{.}}{{else}}no node{{end}}: {{.status.phase}}{{range .status.conditions}}{{if and (eq .type "PodScheduled") (eq .status "False")}} {{.message}}{{end}}{{end}}{{range .status.containerStatuses}}{{if not .ready}} not ready{{end}}${CONTAINER_STATE}{{end}}{{"\\n"}}{{end}}'`;
+/** The API leaves out what is 0. */
+const NONE_AVAILABLE = `case $s_seen in *'"availableReplicas"'*) false ;; *'"unavailableReplicas"'*) ;; *) false ;; esac`;
+
 /** A pod on a node that is dead is replaced after five minutes, and nobody waits that long. */
 const lacksNodes = (context: VerifyContext): boolean =>
   context.leftOut.some((name) => registeredNodes(context)?.get(name)?.ready === 'Unknown');
@@ -22,13 +29,11 @@ export const coredns: VerifyCheck = {
   id: 'coredns',
   title: 'CoreDNS is available',
   applies: ({ cluster }) => cluster.addons.coredns !== false,
-  probe: (host, context) =>
-    isControlPlane(host)
-      ? `timeout ${context.patience + 2} ${KUBECTL} -n kube-system ${lacksNodes(context) ? ANY_POD : ALL_PODS} deployment/coredns --timeout=${context.patience}s >/dev/null 2>&1
-${KUBECTL} get --raw /apis/apps/v1/namespaces/kube-system/deployments/coredns --request-timeout=10s
-echo; echo '@pods'
-${KUBECTL} -n kube-system get pods -l k8s-app=kube-dns --request-timeout=10s -o go-template='{{range .items}}{{.metadata.name}} on {{with .spec.nodeName}}{{.}}{{else}}no node{{end}}: {{.status.phase}}{{range .status.conditions}}{{if and (eq .type "PodScheduled") (eq .status "False")}} {{.message}}{{end}}{{end}}{{range .status.containerStatuses}}{{if not .ready}} not ready{{end}}${CONTAINER_STATE}{{end}}{{"\\n"}}{{end}}'`
-      : undefined,
+  probe(host, context) {
+    if (!isControlPlane(host)) return undefined;
+    const wait = `${KUBECTL} -n kube-system ${lacksNodes(context) ? ANY_POD : ALL_PODS} deployment/coredns`;
+    return settled({ wait, look: LOOK, differs: NONE_AVAILABLE }, context.patience);
+  },
   run(context) {
     const hosts = asked(context);
     const host = hosts.find((one) => context.seen(one)!.startsWith('{')) ?? hosts.find((one) => /NotFound/.test(context.seen(one)!));

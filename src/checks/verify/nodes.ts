@@ -3,6 +3,7 @@ import { versionsOn } from '../../components/declare.ts';
 import { controlPlanes, isControlPlane, isNode, KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { parseNodes, PRINT_NODES, registeredNodes, type Nodes } from '../../view/nodes.ts';
+import { settled } from './settled.ts';
 import {
   count,
   failing,
@@ -20,9 +21,10 @@ export const nodes: VerifyCheck = {
   title: 'Every node is registered and Ready, with the right version',
   probe(host, { cluster, patience }) {
     if (!isControlPlane(host)) return undefined;
-    const names = cluster.hosts.filter(isNode).map(({ name }) => `node/${name}`);
-    return `timeout ${patience + 2} ${KUBECTL} wait --for=condition=Ready ${sh`${names}`} --timeout=${patience}s >/dev/null 2>&1
-${PRINT_NODES}`;
+    const names = cluster.hosts.filter(isNode).map(({ name }) => name);
+    const wait = `${KUBECTL} wait --for=condition=Ready ${sh`${names.map((name) => `node/${name}`)}`}`;
+    const differs = sh`echo "$s_seen" | grep -qE ${`^ready (${names.join('|')}) (False|Unknown)`}`;
+    return settled({ wait, look: PRINT_NODES, differs }, patience);
   },
   run(context) {
     const told = controlPlanes(context.cluster).map((host) => parseNodes(context.seen(host) ?? ''));
