@@ -70,7 +70,7 @@ export const kubelet: Component = {
               address: nodeAddress(host),
               cgroupDriver: cgroupDriver(facts),
               cgroupV1: facts.kernelFeatures.cgroup === 1,
-              statsFromRuntime: facts.containerdBeside && semver.gte(versions.kubernetes, NO_CADVISOR_FLAGS),
+              statsFromRuntime: facts.containerdBeside && semver.gte(versions.kubelet, NO_CADVISOR_FLAGS),
               resolvConf: facts.resolvConf.path,
               maxPods: Math.min(MOST_PODS, podAddresses(cluster.network)),
               reserved: reservedFor(facts, { controlPlane: isControlPlane(host) }),
