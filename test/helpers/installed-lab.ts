@@ -41,7 +41,8 @@ export async function installedResult(state: State): Promise<Record<string, stri
   return JSON.parse(await readFile(file, 'utf8')) as Record<string, string>;
 }
 
-const labelOf = async (state: State): Promise<string> => `${labName(state)}-${(await digestOfProduct()).slice(0, 12)}`;
+/** By its form test/room.mjs tells the snapshots that it may remove. */
+export const labelOf = async (state: State): Promise<string> => `${labName(state)}-${(await digestOfProduct()).slice(0, 12)}`;
 
 const resultFile = (label: string): string => join(tmpdir(), `slipway-${label}.json`);
 

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { packageRoot } from '../../../src/base/package-root.ts';
+import { labelOf } from '../../helpers/installed-lab.ts';
 
 interface Machine {
   snapshots: readonly { label: string; createdAt: string }[];
@@ -10,7 +11,7 @@ interface Machine {
 
 const { makeRoom } = (await import(join(packageRoot(), 'test/room.mjs'))) as { makeRoom: (machine: Machine) => Promise<void> };
 
-const [older, newer] = ['t-trio-2fa3-e3ec75292264', 't-pair-4f85-1de3cf714cd4'];
+const [older, newer] = ['t-trio-2fa3-e3ec75292264', await labelOf('pair')];
 const snapshots = ['installed', older, newer].map((label, day) => ({ label, createdAt: `2026-01-0${day + 1}` })).toReversed();
 
 /** What is removed with so many GiB to spare, where each snapshot has 2. */
