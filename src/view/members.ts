@@ -94,24 +94,33 @@ export function knownMembers(observed: Observed): KnownMembers | undefined {
 
 /**
  * Members that were given up in a restore, and start again, may be a majority among themselves: then there are two etcds, each with data of its own, and
- * nobody but the operator knows which is the cluster's. Throws ETCD_SPLIT (refused).
+ * nobody but the operator knows which is the cluster's. `views`: the members that etcd lists to each control plane. undefined: there is one at most.
  */
-export function refuseSplitEtcd(observed: Observed): void {
-  const views = controlPlanes(observed.cluster).map((by) => ({ by, members: membersFrom(observed, by) }));
-  const has = ({ members }: KnownMembers, host: Host): boolean => members.some((member) => member.peerUrl === peerUrl(host));
-  const serving = views.filter((view) => has(view, view.by)).map(({ by }) => by);
-  for (const view of views.filter(({ members }) => members.length > 0)) {
-    const apart = serving.filter((host) => !has(view, host)).map(({ name }) => name);
+export function splitOf(
+  views: readonly { by: Host; peerUrls: readonly string[] }[],
+): { message: string; host: string; hint: string } | undefined {
+  const serving = views.filter(({ by, peerUrls }) => peerUrls.includes(peerUrl(by))).map(({ by }) => by);
+  for (const { by, peerUrls } of views.filter((view) => view.peerUrls.length > 0)) {
+    const apart = serving.filter((host) => !peerUrls.includes(peerUrl(host))).map(({ name }) => name);
     if (apart.length === 0) continue;
-    throw new SlipwayError(`there are two etcds: one answers on ${view.by.name}, and another on ${list(apart)}`, {
-      code: 'ETCD_SPLIT',
-      category: 'refused',
-      where: { host: apart[0]! },
+    return {
+      message: `there are two etcds: one answers on ${by.name}, and another on ${list(apart)}`,
+      host: apart[0]!,
       hint:
         `the first does not have ${list(apart)} among its members, as after a restore without them. Stop the one whose data are to be given up ` +
         '(systemctl stop etcd, on each of its hosts), and run the command again',
-    });
+    };
   }
+  return undefined;
+}
+
+/** Throws ETCD_SPLIT (refused). */
+export function refuseSplitEtcd(observed: Observed): void {
+  const split = splitOf(
+    controlPlanes(observed.cluster).map((by) => ({ by, peerUrls: membersFrom(observed, by).map((member) => member.peerUrl) })),
+  );
+  if (split === undefined) return;
+  throw new SlipwayError(split.message, { code: 'ETCD_SPLIT', category: 'refused', where: { host: split.host }, hint: split.hint });
 }
 
 /** They are named in commands on other hosts. One that is left out would be missing where the quorum is counted. */

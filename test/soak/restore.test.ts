@@ -93,6 +93,7 @@ describe('a cluster that lost two of three control planes for good', () => {
       const { exitCode, stderr } = await lab.slipway(...command.split(' '));
       expect([command, exitCode, stderr]).toEqual([command, 5, expect.stringContaining('on cp-2, and another on cp-1 [ETCD_SPLIT]')]);
     }
+    expect((await lab.slipway('verify')).stdout).toContain('there are two etcds');
     for (const host of lost) await lab.on(host, 'systemctl stop etcd');
     await lab.ok('join', 'cp-1', '--yes');
     await lab.ok('verify');

@@ -1,7 +1,9 @@
 import * as z from 'zod';
 import { ETCDCTL } from '../../components/etcd.ts';
 import { etcdMembers, isControlPlane, isEtcdMember } from '../../components/topology.ts';
+import type { Host } from '../../config/cluster.ts';
 import { readAnswer } from '../../view/answer.ts';
+import { splitOf } from '../../view/members.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
 import { count, failing, list, verdict, warning, type CheckContext, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
@@ -45,13 +47,20 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
       if (members === undefined) return [];
       return [
         {
-          host: host.name,
+          host,
           members: readAnswer(host.name, withWholeIds(members), membersSchema).members,
           statuses: status.startsWith('[') ? readAnswer(host.name, withWholeIds(status), statusesSchema) : [],
         },
       ];
     });
-    const findings = [...healthFindings(context, 'etcd'), ...memberFindings(context, views), ...statusFindings(views[0]?.statuses ?? [])];
+    // What either says of its members and its leader would send the operator to mend the other.
+    const split = splitOf(views.map(({ host, members }) => ({ by: host, peerUrls: members.flatMap(({ peerURLs }) => peerURLs) })));
+    const findings = [
+      ...healthFindings(context, 'etcd'),
+      ...(split
+        ? [failing([], split.message, { hint: split.hint })]
+        : [...memberFindings(context, views), ...statusFindings(views[0]?.statuses ?? [])]),
+    ];
     if (views.length === 0 && findings.length === 0)
       findings.push(
         warning([], 'no control plane tells who the members are', { hint: 'look at what the checks of the hosts and the API server say' }),
@@ -67,7 +76,7 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
 /** Identifiers have 64 bits, more than a number of JavaScript can hold. */
 const withWholeIds = (json: string): string => json.replace(/":(\d{15,})/g, '":"$1"');
 
-function memberFindings(context: CheckContext, views: readonly { host: string; members: Members }[]): VerifyFinding[] {
+function memberFindings(context: CheckContext, views: readonly { host: Host; members: Members }[]): VerifyFinding[] {
   const silent = context.unread.map(({ host }) => host).filter(isEtcdMember);
   const expected = [...etcdMembers(context.cluster), ...silent.filter(({ named }) => named)].map(({ name }) => name);
   const nameless = silent.filter(({ named }) => !named);
@@ -79,7 +88,11 @@ function memberFindings(context: CheckContext, views: readonly { host: string; m
       const learners = members.filter(({ isLearner }) => isLearner).map(({ name }) => name ?? '?');
       return [
         ...(missing.length > 0
-          ? [failing([], `etcd on ${host} does not know ${list(missing)} as a member`, { hint: 'slipway apply adds a missing member' })]
+          ? [
+              failing([], `etcd on ${host.name} does not know ${list(missing)} as a member`, {
+                hint: 'slipway apply adds a missing member',
+              }),
+            ]
           : []),
         // As many of them may be on hosts whose names are not known.
         ...(strange.length > nameless.length

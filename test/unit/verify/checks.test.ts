@@ -455,6 +455,21 @@ describe('etcd', () => {
   });
 });
 
+test('two etcds are named as such, and nobody is told to add members or take them out', () => {
+  const fresh = clusterOf();
+  const cluster = { ...fresh, hosts: fresh.hosts.map((host) => ({ ...host, roles: fresh.hosts[0]!.roles })) };
+  const listing = (...names: (keyof typeof hosts)[]): string => {
+    const members = names.map((name) => ({ name, peerURLs: [`https://${hosts[name]}:2380`] }));
+    return `HTTP 200\n{"health":"true"}\n@members\n${JSON.stringify({ members })}\n@status\n[]`;
+  };
+  const old = listing('cp-1', 'w-1', 'w-2');
+  expect(ask('etcd', { cluster, printed: { 'cp-1': old, 'w-1': listing('w-1'), 'w-2': old } })).toMatchObject({
+    ok: 'fail',
+    message: 'there are two etcds: one answers on w-1, and another on cp-1 and w-2',
+    hint: expect.stringContaining('systemctl stop etcd'),
+  });
+});
+
 test('etcd may have members on hosts that were left out', () => {
   const members = ['cp-1', 'cp-2'].map((name) => ({ name, peerURLs: ['https://10.0.0.11:2380'] }));
   const printed = { 'cp-1': `HTTP 200\n{"health":"true"}\n@members\n${JSON.stringify({ members })}\n@status\n[]` };
