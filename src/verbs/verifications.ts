@@ -15,9 +15,8 @@ export const everythingWorks: Verification = async ({ context, steps }, open) =>
 
 /** The same of a cluster without the hosts that have left it. */
 export const theRestWorks: Verification = async ({ context, steps }, open) => {
-  const { limit = [], ...rest } = context;
-  const hosts = context.cluster.hosts.filter(({ name }) => !limit.includes(name));
-  if (steps.length > 0) await verifyCluster(open, { context: { ...rest, cluster: { ...context.cluster, hosts } }, quick: false });
+  const hosts = context.cluster.hosts.filter(({ name }) => !context.limit?.includes(name));
+  if (steps.length > 0) await verifyCluster(open, { context: { ...context, cluster: { ...context.cluster, hosts } }, quick: false });
 };
 
 /** Pods that try everything out would be more of a disturbance than most repairs; a node that was away is told by nothing less. */

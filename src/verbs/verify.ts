@@ -4,9 +4,10 @@ import { SlipwayError, SlipwayErrors } from '../base/errors.ts';
 import { checkCode } from '../checks/check.ts';
 import { glance, quickVerify, verify as everyCheck, type Answer } from '../checks/verify/index.ts';
 import type { VerifyContext } from '../checks/verify/verify.ts';
-import type { Cluster } from '../config/cluster.ts';
+import type { Cluster, Host } from '../config/cluster.ts';
 import type { Facts } from '../facts/facts.ts';
-import type { Context } from '../phases/context/context.ts';
+import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
+import { registeredNodes } from '../view/nodes.ts';
 import { identityProblem } from './guards/identity.ts';
 import type { OpenCluster } from './open/cluster.ts';
 
@@ -104,13 +105,19 @@ export function verifyError(answers: readonly Answer[]): SlipwayErrors | undefin
   );
 }
 
+/** All but those that a limit has left unread, or has left for later: they stand in the cluster file, and nothing else has heard of them. */
+export function judgedHosts(context: Context): Host[] {
+  const planned = new Set(plannedHosts(context));
+  const isToCome = (host: Host): boolean => !planned.has(host) && isBare(context, host) && !registeredNodes(context)?.has(host.name);
+  return context.cluster.hosts.filter((host) => host.name in context.facts && !isToCome(host));
+}
+
 function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, problem }: Known): VerifyContext {
   const { facts, states, versions, hostVersions, inventory, now, render } = context;
   const unread = (context.unread ?? []).map(({ host, error }) => ({ host, why: error.message, hint: error.hint }));
-  const hosts = context.cluster.hosts.filter(({ name }) => facts[name] !== undefined);
+  const hosts = judgedHosts(context);
   return {
     ...{ facts, states, versions, hostVersions, inventory, now, render, runner, emit, stop, unread },
-    // What a limit left unread is not judged.
     cluster: { ...context.cluster, hosts },
     leftOut: context.cluster.hosts
       .filter((host) => !hosts.includes(host) && !unread.some((one) => one.host.name === host.name))

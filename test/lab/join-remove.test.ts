@@ -46,12 +46,12 @@ describe('a cluster of one control plane and one worker', () => {
     clusterFile = join(lab.directory, 'cluster.yaml');
     const text = await readFile(clusterFile, 'utf8');
     for (const name of ['cp-2', 'cp-3', 'w-2']) lines[name] = new RegExp(`^ +- \\{ name: ${name},.*\\n`, 'm').exec(text)![0];
-    await writeFile(
-      clusterFile,
-      Object.values(lines).reduce((rest, line) => rest.replace(line, ''), `# Mine.\n${text}`),
-    );
+    const without = (...names: string[]): string => names.reduce((rest, name) => rest.replace(lines[name]!, ''), `# Mine.\n${text}`);
     found = await lab.on('w-2', FINGERPRINT);
-    await lab.ok('apply', '--yes');
+    // A worker that is left for later is no fault of the cluster.
+    await writeFile(clusterFile, without('cp-2', 'cp-3'));
+    await lab.ok('apply', '--yes', '--limit', '!w-2');
+    await writeFile(clusterFile, without('cp-2', 'cp-3', 'w-2'));
   });
   afterAll(() => lab.down());
 

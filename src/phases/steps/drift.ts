@@ -5,7 +5,7 @@ import { isEtcdMember, isNode } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { wantedDigest } from '../../engine/plan.ts';
 import type { Desired, Step } from '../../engine/step.ts';
-import { plannedHosts, stateOf, type Context } from '../context/context.ts';
+import { isBare, plannedHosts, type Context } from '../context/context.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { unitStep } from './step-ids.ts';
 
@@ -39,10 +39,7 @@ export function isRecordOf(recorded: string, step: Pick<Desired, 'action' | 'wan
 /** Hosts that have nothing of ours any more, though the cluster knows their nodes. */
 function reinstalledHosts(context: Context): Host[] {
   const nodes = registeredNodes(context);
-  return plannedHosts(context).filter(
-    (host) =>
-      isNode(host) && nodes?.has(host.name) && host.name in context.facts && Object.keys(stateOf(context, host).recorded).length === 0,
-  );
+  return plannedHosts(context).filter((host) => isNode(host) && nodes?.has(host.name) && isBare(context, host));
 }
 
 /** A member of etcd that lost its disk is not mended in place: its name still stands for data that is gone. Throws MEMBER_LOST (refused). */
