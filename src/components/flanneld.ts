@@ -7,6 +7,7 @@ import { BIN, etcdClientUrl, etcdMembers, isNode, leasesInEtcd, nodeAddress, nod
 const CONFIG = '/etc/flannel';
 const KUBECONFIG = `${CONFIG}/kubeconfig`;
 const NETWORK = `${CONFIG}/net-conf.json`;
+const CLEAR = `${CONFIG}/clear-other-backends`;
 
 /** Daemons that would look after our links too: where they are told not to, and how they read that. */
 const managers = {
@@ -44,6 +45,8 @@ export const flannelLinks = {
   'host-gw': undefined,
 } as const satisfies Record<Cluster['network']['flannel']['backend'], string | undefined>;
 
+const LINKS = Object.values(flannelLinks).filter((link) => link !== undefined);
+
 /** What net-conf.json is made of. */
 export function flannelConfig(cluster: Cluster): Readonly<Record<string, unknown>> {
   const { podCidr, nodeCidrMaskSize, flannel } = cluster.network;
@@ -57,7 +60,7 @@ export const flanneld: Component = {
   runsOn: isNode,
   rollout: 'batches',
   ownedPaths: [CONFIG, `${UNITS}/flanneld.service`, CNI_CONFIG, AT_BOOT, ...Object.values(managers).map(({ path }) => path)],
-  leaves: { links: Object.values(flannelLinks).filter((link) => link !== undefined), chains: ['FLANNEL'] },
+  leaves: { links: LINKS, chains: ['FLANNEL'] },
   declare({ cluster, host, facts }) {
     const present = (facts.networkManagers ?? []).map((name) => managers[name]);
     // One user, as what the role is bound to; by its groups access.yaml lets it write its own node alone.
@@ -68,6 +71,9 @@ export const flanneld: Component = {
       server: nodeApiServer(cluster),
     };
     const inEtcd = leasesInEtcd(cluster);
+    const { podCidr, nodeCidrMaskSize: prefix, flannel } = cluster.network;
+    const link = flannelLinks[flannel.backend];
+    const others = { link, links: LINKS.filter((other) => other !== link), podCidr, prefix };
     return {
       artefacts: ['flanneld'],
       directories: [{ path: CONFIG, mode: '0700' }],
@@ -75,6 +81,7 @@ export const flanneld: Component = {
         ...(inEtcd ? [{ path: etcdStore.authority, from: { ref: 'authority:etcd' } } as const] : [kubeconfig(identity, KUBECONFIG)]),
         // In etcd a copy of it is what counts, and this one restarts flanneld when it changes.
         { path: NETWORK, from: { template: 'flanneld/net-conf.json.hbs', data: flannelConfig(cluster) } },
+        { path: CLEAR, from: { template: 'flanneld/clear-other-backends.sh.hbs', data: others }, mode: '0700' },
         { path: `${CONFIG}/write-cni-config`, from: { template: 'flanneld/write-cni-config.sh.hbs', data: {} }, mode: '0700' },
         { path: AT_BOOT, from: { template: 'flanneld/at-boot.conf.hbs', data: { path: CNI_CONFIG } }, mode: '0644', reloaded: true },
         // networkd is no root.
@@ -98,6 +105,7 @@ export const flanneld: Component = {
         data: {
           binary: `${BIN}/flanneld`,
           node: host.name,
+          clearOtherBackends: CLEAR,
           writeCniConfig: `${CONFIG}/write-cni-config`,
           reloads: present.map(({ reload }) => `/bin/${reload}`),
         },

@@ -159,6 +159,15 @@ describe('a cluster and what belongs to it', () => {
     await refused('BACKEND_SPLIT', ['apply --yes --limit w-1', 'apply --yes --limit w-1 --accept-outage', 'join w-1 --yes']);
   });
 
+  test('has nothing of its former backend then, by which packets would go on as before', async () => {
+    const left = `ip -4 route show root 10.244.0.0/16 | sed -n 's/.* dev \\([^ ]*\\).*/\\1/p' | grep -vx cni0; ls /sys/class/net | grep flannel || :`;
+    for (const [backend, links] of Object.entries({ 'host-gw': 'host0', udp: 'flannel0\nflannel0', vxlan: 'flannel.1\nflannel.1' })) {
+      await writeFile(clusterFile, text.replace(/^spec:\n/m, `$&  network: { flannel: { backend: ${backend} } }\n`));
+      await lab.ok('apply', '--yes', '--accept-outage');
+      expect([backend, await lab.everywhere(left)]).toEqual([backend, { 'cp-1': links, 'w-1': links }]);
+    }
+  });
+
   test('keeps the names of its nodes, in the file and on the host', async () => {
     await writeFile(clusterFile, text.replace('name: w-1,', 'name: w-9,'));
     await refused('NODE_RENAMED', ['plan', 'apply --yes', 'repair --yes', 'join w-9 --yes']);

@@ -13,6 +13,9 @@ import { count, failing, list, verdict, type CheckContext, type VerifyCheck, typ
 /** Above so many nodes each tells the digest of its ways: lists of all others from everybody grow with the square of their number. */
 const LISTED = 50;
 
+/** These have one route for the whole pod network, and find the node by themselves. */
+const hasOneRoute = ({ network }: CheckContext['cluster']): boolean => ['udp', 'wireguard'].includes(network.flannel.backend);
+
 export const flannel: VerifyCheck = {
   id: 'flannel',
   title: 'Every node has a pod subnet and the way to all others',
@@ -30,7 +33,7 @@ export const flannel: VerifyCheck = {
       backend === 'vxlan' && peers.length > 0
         ? `[ "$(bridge fdb show dev ${flannelLinks.vxlan} 2>/dev/null | sed -n 's/.* dst \\([0-9.]*\\).*/\\1/p' | sort -u | grep -cxF ${sh`${peers.flatMap((peer) => ['-e', peer])}`})" -ge ${peers.length} ] && `
         : '';
-    const others = backend === 'udp' ? 1 : peers.length;
+    const others = hasOneRoute(cluster) ? 1 : peers.length;
     return `s_end=$(($(date +%s) + ${patience}))
 until [ -s /run/flannel/subnet.env ] && ${known}[ "$(${routes} | grep -vc 'dev cni0')" -ge ${others} ] || [ "$(date +%s)" -ge "$s_end" ]; do sleep 0.3; done
 cat /run/flannel/subnet.env
@@ -144,20 +147,24 @@ function judge(view: View, all: Together, context: CheckContext): VerifyFinding[
         { hint },
       ),
     ];
-  if (backend === 'udp') return [];
   if (view.ways !== undefined)
     return view.ways === all.ways ? [] : [failing(name, 'its routes do not lead to the pod subnets that the other nodes have', { hint })];
   const others = all.views.filter((other) => other !== view && other.subnet !== undefined);
   const address = (other: View): string => all.address.get(other.host.name)!;
   const routes = groupBy(view.routes, ({ to }) => to);
+  const toAll = hasOneRoute(context.cluster) ? routes.get(context.cluster.network.podCidr) : undefined;
+  // As the kernel chooses: the longer prefix first.
+  const routesTo = (other: View): FlannelView['routes'] => routes.get(other.subnet!) ?? toAll ?? [];
   const hasRoute = (other: View): boolean =>
-    (routes.get(other.subnet!) ?? []).some(({ via, device: dev }) => (device === undefined ? via === address(other) : dev === device));
-  const withoutRoute = others.filter((other) => !hasRoute(other));
+    routesTo(other).some(({ via, device: dev }) => (device === undefined ? via === address(other) : dev === device));
+  const withoutRoute = others.filter((other) => routesTo(other).length === 0);
+  const astray = others.filter((other) => routesTo(other).length > 0 && !hasRoute(other));
   const peers = new Set(view.peers);
   const withoutPeer = backend !== 'vxlan' ? [] : others.filter((other) => hasRoute(other) && !peers.has(address(other)));
   const names = (views: readonly View[]): string => list(views.map(({ host, subnet }) => `${host.name} (${subnet})`));
   return [
     ...(withoutRoute.length > 0 ? [failing(name, `no route to the pods of ${names(withoutRoute)}`, { hint })] : []),
+    ...(astray.length > 0 ? [failing(name, `the route to the pods of ${names(astray)} is not that of ${backend}`, { hint })] : []),
     ...(withoutPeer.length > 0
       ? [failing(name, `${device} does not know the address of ${list(withoutPeer.map(({ host }) => host.name))}`, { hint })]
       : []),

@@ -209,6 +209,30 @@ describe('flannel', () => {
     });
   });
 
+  describe.each([
+    ['wireguard', '10.244.0.0/16 dev flannel-wg scope link'],
+    ['udp', '10.244.0.0/16 dev flannel0'],
+  ])('with %s', (backend, route) => {
+    const cluster = clusterOf(`  network: { flannel: { backend: ${backend} } }`);
+    const tunnelled = (text: string): string => text.replace('@routes', `$&\n${route}`);
+    const printed = { 'cp-1': tunnelled(view(0, [])), 'w-1': tunnelled(view(1, [])), 'w-2': tunnelled(view(2, [])) };
+
+    test('one route is the way to all', () => {
+      expect(ask('flannel', { cluster, printed }).ok).toBe('pass');
+    });
+
+    test.each([
+      ['it is missing', view(1, []), 'no route to the pods of cp-1 (10.244.0.0/24) and w-2 (10.244.2.0/24)'],
+      [
+        'that of another backend goes before it',
+        tunnelled(view(1, [[0, '10.0.0.11']])),
+        `the route to the pods of cp-1 (10.244.0.0/24) is not that of ${backend}`,
+      ],
+    ])('fails when %s', (_, text, message) => {
+      expect(ask('flannel', { cluster, printed: { ...printed, 'w-1': text } })).toMatchObject({ ok: 'fail', message: `w-1: ${message}` });
+    });
+  });
+
   test('knows subnets that end within a byte', () => {
     const half = (text: string): string =>
       text.replace(/10\.244\.(\d)\.([01])(\/24)?/g, (_, n: string, last: string, prefix?: string) => {
