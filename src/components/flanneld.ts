@@ -47,11 +47,15 @@ export const flannelLinks = {
 
 const LINKS = Object.values(flannelLinks).filter((link) => link !== undefined);
 
+/** Bytes that flanneld takes off the MTU which it is given, before pods get it (flannel 0.28, pkg/backend). The other backends are given none. */
+const TAKEN_OFF: Partial<Record<keyof typeof flannelLinks, number>> = { vxlan: 50, wireguard: 80 };
+
 /** What net-conf.json is made of. */
 export function flannelConfig(cluster: Cluster): Readonly<Record<string, unknown>> {
   const { podCidr, nodeCidrMaskSize, flannel } = cluster.network;
+  const mtu = flannel.mtu && flannel.mtu + (TAKEN_OFF[flannel.backend] ?? 0);
   // From the API every node's subnet comes with its size.
-  return { podCidr, backend: flannel.backend, mtu: flannel.mtu, subnetLength: leasesInEtcd(cluster) ? nodeCidrMaskSize : undefined };
+  return { podCidr, backend: flannel.backend, mtu, subnetLength: leasesInEtcd(cluster) ? nodeCidrMaskSize : undefined };
 }
 
 export const flanneld: Component = {
@@ -82,7 +86,7 @@ export const flanneld: Component = {
         // In etcd a copy of it is what counts, and this one restarts flanneld when it changes.
         { path: NETWORK, from: { template: 'flanneld/net-conf.json.hbs', data: flannelConfig(cluster) } },
         { path: CLEAR, from: { template: 'flanneld/clear-other-backends.sh.hbs', data: others }, mode: '0700' },
-        { path: `${CONFIG}/write-cni-config`, from: { template: 'flanneld/write-cni-config.sh.hbs', data: {} }, mode: '0700' },
+        { path: `${CONFIG}/write-cni-config`, from: { template: 'flanneld/write-cni-config.sh.hbs', data: { link } }, mode: '0700' },
         { path: AT_BOOT, from: { template: 'flanneld/at-boot.conf.hbs', data: { path: CNI_CONFIG } }, mode: '0644', reloaded: true },
         // networkd is no root.
         ...present.map(({ path, template }) => ({ path, from: { template, data: {} }, mode: '0644' })),

@@ -168,6 +168,16 @@ describe('a cluster and what belongs to it', () => {
     }
   });
 
+  test('gets the MTU that the file names, for new pods and on the link between nodes', async () => {
+    const mtus = `cat /sys/class/net/flannel.1/mtu; sed -n 's/.*"mtu": \\(.*\\),/\\1/p' /etc/cni/net.d/10-slipway.conflist`;
+    await writeFile(clusterFile, text.replace(/^spec:\n/m, '$&  network: { flannel: { mtu: 1400 } }\n'));
+    await lab.ok('apply', '--yes');
+    expect(await lab.everywhere(mtus)).toEqual({ 'cp-1': '1400\n1400', 'w-1': '1400\n1400' });
+    await writeFile(clusterFile, text);
+    await lab.ok('apply', '--yes');
+    expect(await lab.everywhere(mtus)).toEqual({ 'cp-1': '1450\n1450', 'w-1': '1450\n1450' });
+  });
+
   test('keeps the names of its nodes, in the file and on the host', async () => {
     await writeFile(clusterFile, text.replace('name: w-1,', 'name: w-9,'));
     await refused('NODE_RENAMED', ['plan', 'apply --yes', 'repair --yes', 'join w-9 --yes']);

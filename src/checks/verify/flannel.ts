@@ -33,7 +33,7 @@ export const flannel: VerifyCheck = {
       backend === 'vxlan' && peers.length > 0
         ? `[ "$(bridge fdb show dev ${flannelLinks.vxlan} 2>/dev/null | sed -n 's/.* dst \\([0-9.]*\\).*/\\1/p' | sort -u | grep -cxF ${sh`${peers.flatMap((peer) => ['-e', peer])}`})" -ge ${peers.length} ] && `
         : '';
-    const others = hasOneRoute(cluster) ? 1 : peers.length;
+    const others = hasOneRoute(cluster) ? Math.min(1, peers.length) : peers.length;
     return `s_end=$(($(date +%s) + ${patience}))
 until [ -s /run/flannel/subnet.env ] && ${known}[ "$(${routes} | grep -vc 'dev cni0')" -ge ${others} ] || [ "$(date +%s)" -ge "$s_end" ]; do sleep 0.3; done
 cat /run/flannel/subnet.env
