@@ -9,7 +9,7 @@ export interface Outcome {
   requests: number;
   failed: [number, string, string][];
   gap: number;
-  /** Requests that an API server at its end told to be sent again. */
+  /** Requests that an API server at its end had not taken, and that were sent again. */
   sentOn: number;
 }
 

@@ -9,8 +9,8 @@ watch    watches the ConfigMaps, from where it was whenever its server goes, as 
 gate     opens the readiness gates of pods whose containers are ready, as the controller of a load balancer does
 
 Makes FILE.NAME when it is under way. At the end prints one JSON object: requests; failed (when each was sent, in seconds since 1970, its method, and
-why); gap (the longest time without an answer, in seconds); sentOn (how often an API server that was ending said by 429 that it had not taken a request. Only
-such a one is sent again, as client-go does, but without its pause).
+why); gap (the longest time without an answer, in seconds); sentOn (how often an API server that was ending had not taken a request. It said so by 429, or
+it closed a kept connection just when the request was sent, which HTTP/1.1 cannot avoid: RFC 9112, 9.5. Only such a one is sent again, and without a pause).
 """
 
 import http.client
@@ -46,9 +46,15 @@ def is_closed(kept):
     return kept.sock is None or bool(select.select([kept.sock], [], [], 0)[0])
 
 
+def was_taken(target, body):
+    """Whether a write has happened though no answer came: then its connection was cut while the server worked."""
+    return body is not None and json.loads(request('GET', target, again=True)).get('data') == body['data']
+
+
 def request(method, target, body=None, again=False):
     global connection, sent_on
-    if connection is None or mode != 'kept' or is_closed(connection):
+    kept = connection is not None and mode == 'kept' and not is_closed(connection)
+    if not kept:
         connection = connect()
     try:
         connection.request(method, target, json.dumps(body) if body else None, {**headers, **(patching if method == 'PATCH' else {})})
@@ -57,10 +63,12 @@ def request(method, target, body=None, again=False):
         leaves = answer.status == 429 and answer.will_close and not again
         if answer.status >= 300 and not leaves:
             raise OSError(f'{answer.status} {text[:200]}')
-    except Exception:
+    except Exception as error:
         connection.close()
         connection = None
-        raise
+        leaves = kept and not again and isinstance(error, ConnectionError) and not was_taken(target, body)
+        if not leaves:
+            raise
     sent_on += leaves
     return request(method, target, body, again=True) if leaves else text
 
