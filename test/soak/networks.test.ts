@@ -1,35 +1,65 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, test } from '@jest/globals';
+import { afterEach, expect, test } from '@jest/globals';
+import { image } from '../../src/lab/image.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
+import { accelerator } from '../../src/lab/vm.ts';
+import { well } from '../helpers/installed-lab.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 
-/** Containers have this machine's kernel, whatever that lacks; virtual machines have Debian's, which has all of it. */
-describe.each([
-  { kind: 'containers', flags: [], networks: ['flannel: { backend: host-gw }', 'proxy: { mode: nftables }', 'forwarding: accept'] },
-  {
-    kind: 'virtual machines',
-    flags: ['--vm'],
-    networks: ['flannel: { backend: wireguard }', 'flannel: { backend: udp }', 'proxy: { mode: ipvs }', 'proxy: { mode: nftables }'],
-  },
-])('on $kind', ({ kind, flags, networks }) => {
-  let lab: TestLab;
-  let clusterFile: string;
-  let written: string;
-  beforeAll(async () => {
-    lab = await testLab(`soak-networks-${kind.replace(/.* /, '')}`, { hosts: 2, flags });
-    clusterFile = join(lab.directory, 'cluster.yaml');
-    written = await readFile(clusterFile, 'utf8');
-  });
-  afterAll(() => lab.down());
+// Containers have this machine's kernel, whatever that lacks; virtual machines have Debian's, which has all of it.
 
-  test.each(networks)('network: { %s } makes a verified cluster that survives a loss of power, and is given back', async (network) => {
-    await writeFile(clusterFile, `${written.trimEnd()}\n  network: { ${network} }\n`);
-    await lab.ok('apply', '--yes');
-    for (const host of ['cp-1', 'w-1']) await powerOff({ name: lab.name, host });
-    for (const host of ['cp-1', 'w-1']) await powerOn({ name: lab.name, host });
-    await lab.ok('apply', '--yes');
-    await lab.ok('verify');
-    await lab.ok('reset', '--confirm', lab.name);
-  });
+let lab: TestLab;
+afterEach(() => lab.down());
+
+/** Makes cp-1 and w-1. Returns what writes the cluster file with other settings of the network. */
+async function hosts(flags: string[]): Promise<(network: string) => Promise<void>> {
+  lab = await testLab('soak-networks', { hosts: 2, flags });
+  const file = join(lab.directory, 'cluster.yaml');
+  const text = await readFile(file, 'utf8');
+  return (network) => writeFile(file, `${text.trimEnd()}\n  network: { ${network} }\n`);
+}
+
+async function losePower(...names: string[]): Promise<void> {
+  for (const host of names) await powerOff({ name: lab.name, host });
+  for (const host of names) await powerOn({ name: lab.name, host });
+}
+
+async function wholeLife(network: string, flags: string[] = []): Promise<void> {
+  const write = await hosts(flags);
+  await write(network);
+  await lab.ok('apply', '--yes');
+  await losePower('cp-1', 'w-1');
+  await lab.ok('apply', '--yes');
+  await lab.ok('verify');
+  await lab.ok('reset', '--confirm', lab.name);
+}
+
+test.each(['flannel: { backend: host-gw }', 'flannel: { backend: udp }', 'proxy: { mode: nftables }', 'forwarding: accept'])(
+  'network: { %s } makes a verified cluster that survives a loss of power, and is given back',
+  (network) => wholeLife(network),
+);
+
+// Every node needs it, and on an emulated processor a control plane loses its leases.
+const withKvm = (await accelerator(await image({ release: 'bookworm', vm: true }, () => {}))) === 'kvm' ? test : test.skip;
+
+withKvm('so does wireguard, where KVM works', () => wholeLife('flannel: { backend: wireguard }', ['--vm']));
+
+test('a worker with ipvs is verified, survives a loss of power, and is given back', async () => {
+  const write = await hosts(['--vm', '1']);
+  // Nodes need not agree on it.
+  await lab.ok('apply', '--yes', '--limit', 'cp-1');
+  await write('proxy: { mode: ipvs }');
+  await lab.ok('join', 'w-1', '--yes');
+  /** 10.96.0.1:443, the Service of the API. */
+  const service = "grep -c '^TCP *0A600001:01BB' /proc/net/ip_vs || :";
+  expect(await lab.on('w-1', service)).toBe('1');
+
+  await losePower('w-1');
+  await lab.on('w-1', 'timeout 600 systemctl is-system-running --wait');
+  await well(lab);
+  expect(await lab.on('w-1', service)).toBe('1');
+
+  await lab.ok('reset', '--confirm', lab.name);
+  expect(await lab.on('w-1', `${service}; ls /sys/class/net | grep ipvs || :`)).toBe('0');
 });
