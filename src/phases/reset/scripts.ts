@@ -2,6 +2,7 @@ import type { Shell } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import type { Leaves } from '../../components/component.ts';
 import { components } from '../../components/index.ts';
+import { BIN } from '../../components/topology.ts';
 import { OPT, VAR } from '../../engine/state.ts';
 
 /**
@@ -36,7 +37,7 @@ ${scriptOf('phases/reset/end-containers', { OPT })}`;
 export const undoNetwork = (podCidr: string): Shell =>
   scriptOf('phases/reset/undo-network', {
     ...{ LINKS: left('links'), ADDRESSES: left('addresses'), CHAINS: left('chains', '|'), TABLES: left('tables') },
-    ...{ POD_CIDR: podCidr, VAR },
+    ...{ POD_CIDR: podCidr, VAR, BIN },
   });
 
 /** Patterns of the shell for directories in which files of others stay. */
