@@ -308,8 +308,8 @@ cat /sys/fs/cgroup/memory/kubepods/memory.limit_in_bytes /sys/fs/cgroup/kubepods
     expect(units.sort()).toEqual(expected);
     await lab.ok('apply', '--yes');
     expect(movedUnits(started, await lab.everywhere(STARTS), expected)).toEqual(expected);
-    // The interface's 1400 less 50 for vxlan.
-    expect(await lab.on('w-1', 'cat /run/flannel/subnet.env')).toContain('FLANNEL_MTU=1350');
+    // That of pods, as the file says; and of the link, which was there before.
+    expect(await lab.on('w-1', 'grep MTU /run/flannel/subnet.env; cat /sys/class/net/flannel.1/mtu')).toBe('FLANNEL_MTU=1400\n1400');
     await gateStartedPods(lab, 'w-1');
     expect((await lab.slipway('plan', '--detailed-exitcode')).exitCode).toBe(0);
   });
