@@ -28,7 +28,8 @@ s_wait() {
           *) ! systemctl is-active --quiet "$s_unit" || { [ "$s_why" = "$s_often" ] && [ "$(s_restarts "$s_unit")" != 0 ]; } || continue ;;
         esac
         echo "$s_unit is $(systemctl is-active "$s_unit"), restarted $(systemctl show -P NRestarts "$s_unit") times; its last words:"
-        journalctl --no-pager -q -o short-iso -n 40 -u "$s_unit" || :
+        # Enough for a stack trace and the next start, which come after the line that explains; of all together 400 lines are kept.
+        journalctl --no-pager -q -o short-iso -n "$(($# > 4 ? 40 : 80))" -u "$s_unit" || :
       done
       exit 1
     fi
