@@ -25,7 +25,7 @@ import { userManifests } from '../src/phases/user-manifests.ts';
 import { checkBundle } from '../src/verbs/guards/bundle.ts';
 import { refuseChanges, refuseOtherChanges } from '../src/verbs/guards/changes.ts';
 import { refuseImpostors } from '../src/verbs/guards/impostors.ts';
-import { warnOfSkipped, warnOfUnlabelled } from '../src/verbs/guards/left-out.ts';
+import { refuseWithoutFounders, warnOfSkipped, warnOfUnlabelled } from '../src/verbs/guards/left-out.ts';
 import { lockFits } from '../src/verbs/guards/lock.ts';
 import { preflight } from '../src/verbs/guards/preflight.ts';
 import { refuseRestartAtTheEdge } from '../src/verbs/guards/quorum.ts';
@@ -69,6 +69,6 @@ export const apply: Playbook<Context, OpenCluster> = {
     backup,
     certificateWarnings,
   ],
-  planChecks: [refuseUnsigned, refuseUntrusted, refuseRestartAtTheEdge],
+  planChecks: [refuseUnsigned, refuseUntrusted, refuseRestartAtTheEdge, refuseWithoutFounders],
   verification: everythingWorks,
 };

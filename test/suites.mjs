@@ -14,6 +14,7 @@ export const labSuites = [
   'drift',
   'verify',
   'join-remove',
+  'etcd-apart',
   'full-disk',
   'broken-unit',
   'firewalls',

@@ -1,4 +1,4 @@
-import type { Component } from './component.ts';
+import type { Component, Declaration } from './component.ts';
 import { BIN, isNode, PKI, TOOLS, UNITS } from './topology.ts';
 
 /** Values that the kubelet wants with protectKernelDefaults, and what pod traffic needs. */
@@ -25,36 +25,34 @@ const SWAP_TARGET = `${UNITS}/swap.target`;
 
 export const kernelModules: readonly string[] = ['overlay', 'br_netfilter'];
 
-/** What every node needs before any daemon of it starts. */
+/** Of every host, also of one with etcd alone. */
+const DIRECTORIES = ['/opt/slipway', BIN, '/etc/slipway'].map((path) => ({ path, mode: '0755' }));
+
+const OF_NODES: Declaration = {
+  directories: [...DIRECTORIES, ...[TOOLS, '/etc/kubernetes', PKI].map((path) => ({ path, mode: '0755' }))],
+  sysctls,
+  links: { [SWAP_TARGET]: '/dev/null' },
+  files: [
+    {
+      path: SYSCTL_FILE,
+      from: { template: 'node/sysctl.conf.hbs', data: { settings: Object.entries(sysctls).map(([key, value]) => ({ key, value })) } },
+      mode: '0644',
+    },
+    {
+      path: '/etc/modules-load.d/slipway.conf',
+      from: { template: 'node/modules.conf.hbs', data: { modules: kernelModules } },
+      mode: '0644',
+    },
+    { path: `${PKI}/ca.crt`, from: { ref: 'authority:kubernetes' }, mode: '0644' },
+  ],
+};
+
+/** What a host needs before any daemon of it starts. */
 export const node: Component = {
   name: 'node',
   sharedPaths: ['/opt/slipway'],
-  summary: 'Kernel settings and the directories that several components share.',
-  runsOn: isNode,
+  summary: 'The directories that several components share, and the kernel settings of nodes.',
+  runsOn: () => true,
   ownedPaths: ['/etc/kubernetes', '/etc/slipway', SYSCTL_FILE, FORMER_SYSCTL_FILE, '/etc/modules-load.d/slipway.conf', SWAP_TARGET],
-  declare: () => ({
-    directories: [
-      { path: '/opt/slipway', mode: '0755' },
-      { path: BIN, mode: '0755' },
-      { path: '/etc/slipway', mode: '0755' },
-      { path: TOOLS, mode: '0755' },
-      { path: '/etc/kubernetes', mode: '0755' },
-      { path: PKI, mode: '0755' },
-    ],
-    sysctls,
-    links: { [SWAP_TARGET]: '/dev/null' },
-    files: [
-      {
-        path: SYSCTL_FILE,
-        from: { template: 'node/sysctl.conf.hbs', data: { settings: Object.entries(sysctls).map(([key, value]) => ({ key, value })) } },
-        mode: '0644',
-      },
-      {
-        path: '/etc/modules-load.d/slipway.conf',
-        from: { template: 'node/modules.conf.hbs', data: { modules: kernelModules } },
-        mode: '0644',
-      },
-      { path: `${PKI}/ca.crt`, from: { ref: 'authority:kubernetes' }, mode: '0644' },
-    ],
-  }),
+  declare: ({ host }) => (isNode(host) ? OF_NODES : { directories: DIRECTORIES }),
 };

@@ -1,15 +1,17 @@
 import { API_ENDPOINT_UNIT, apiEndpoint as component, CONFIG, ENDPOINT_HAS_READ, ENDPOINT_READS } from '../components/api-endpoint.ts';
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { flanneld } from '../components/flanneld.ts';
-import { controlPlanes, leasesInEtcd } from '../components/topology.ts';
+import { controlPlanes, isEtcdMember, leasesInEtcd } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import type { Desired, StepId } from '../engine/step.ts';
 import { plannedHosts, type Context } from './context/context.ts';
+import { memberLists } from './control-plane.ts';
 import { install, type Installation } from './steps/install.ts';
 import { ready } from './ready.ts';
 import { rolledOut } from './rollout/index.ts';
-import { isLoaded, serves } from './rollout/turn.ts';
+import { hasGate } from './rollout/one-by-one.ts';
+import { serves } from './rollout/turn.ts';
 import { readyStep, reloadStep, servesStep, trustStep, unitStep } from './steps/step-ids.ts';
 
 export const apiEndpoint: Phase<Context> = {
@@ -24,19 +26,26 @@ export const everyApiEndpoint: Phase<Context> = {
   ...apiEndpoint,
   plan(context) {
     const others = context.cluster.hosts.filter((host) => context.facts[host.name] !== undefined && !plannedHosts(context).includes(host));
-    return [...apiEndpoint.plan(context), ...endpointLists(context, others)];
+    return [...apiEndpoint.plan(context), ...endpointLists(context, { hosts: others, changed: plannedHosts(context) })];
   },
 };
 
-/** What names the control planes on hosts that are otherwise left alone; certificates and all else are the business of apply. */
-export function endpointLists(context: Context, hosts: readonly Host[]): Desired[] {
+/**
+ * What names the control planes and the members of etcd on `hosts`, which are otherwise left alone; certificates and all else are the business of apply.
+ * `changed`: the hosts that come or go.
+ */
+export function endpointLists(context: Context, { hosts, changed }: { hosts: readonly Host[]; changed: readonly Host[] }): Desired[] {
   const limited = { ...context, limit: hosts.map(({ name }) => name) };
   const lists = install(limited, component).map((installation) => ({
     ...installation,
     inputs: installation.inputs.filter(isList).map(onItsOwn),
     start: undefined,
   }));
-  return [...lists.flatMap(withReload(context)), ...(leasesInEtcd(context.cluster) ? storeLists(limited) : [])];
+  return [
+    ...(changed.some(isEtcdMember) ? memberLists(limited).map(onItsOwn) : []),
+    ...lists.flatMap(withReload(context)),
+    ...(leasesInEtcd(context.cluster) ? storeLists(limited) : []),
+  ];
 }
 
 /** etcd's members stand in flanneld's unit: nodes have their turns for it, and their gates, with what they have. */
@@ -54,11 +63,11 @@ const onItsOwn = ({ needs = [], after = [], ...step }: Desired): Desired => ({ .
 /** Whether the load balancer has read its list and its certificate. */
 export const ENDPOINT_PROBE = { name: 'api-endpoint', script: `{ ${ENDPOINT_HAS_READ}; } && echo read || :` };
 
-/** A new one is there for others when all of its host is up; one that was there before has a gate of its own. */
+/** The step after which an API server is there for others. */
 const servesIn =
   (context: Context) =>
   (server: Host): StepId =>
-    isLoaded(context, server, 'kube-apiserver.service') ? servesStep(server, kubeApiserver) : readyStep(server);
+    hasGate(context, server, kubeApiserver) ? servesStep(server, kubeApiserver) : readyStep(server);
 
 /** A load balancer that runs reads its files again, once the API servers that are new in its list serve. */
 function withReload(context: Context): (installation: Installation) => Desired[] {

@@ -1,14 +1,47 @@
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { kubeControllerManager } from '../components/kube-controller-manager.ts';
 import { kubeScheduler } from '../components/kube-scheduler.ts';
+import { etcdMembers, isEtcdMember } from '../components/topology.ts';
 import type { Phase } from '../engine/phase.ts';
+import { waiting, type Desired } from '../engine/step.ts';
+import { knownMembers } from '../view/members.ts';
 import type { Context } from './context/context.ts';
-import { install } from './steps/install.ts';
+import { install, type Installation } from './steps/install.ts';
 import { rolledOut } from './rollout/index.ts';
+import { isLoaded } from './rollout/turn.ts';
+import { promotedStep } from './steps/step-ids.ts';
 
 export const controlPlane: Phase<Context> = {
   id: 'control-plane',
   title: 'Control plane',
   summary: 'Starts the API server, the controller manager and the scheduler; where they serve already, host by host.',
-  plan: (context) => install(context, kubeApiserver, kubeControllerManager, kubeScheduler).flatMap(rolledOut(context)),
+  plan: (context) =>
+    install(context, kubeApiserver, kubeControllerManager, kubeScheduler).map(oncePromoted(context)).flatMap(rolledOut(context)),
 };
+
+/**
+ * An API server without a member of etcd beside it names all of them, and learns of no others by itself: it has its turn when they change. Certificates are
+ * the business of apply.
+ */
+export function memberLists(context: Context): Desired[] {
+  const isOwnFile = ({ action }: Desired): boolean =>
+    action.kind === 'file' && !('ref' in action.content && /^(certificate|key):/.test(action.content.ref));
+  return install(context, kubeApiserver)
+    .filter(({ host }) => !isEtcdMember(host) && isLoaded(context, host, API_SERVER))
+    .map(({ inputs, ...rest }) => ({ ...rest, inputs: inputs.filter(isOwnFile) }))
+    .map(oncePromoted(context))
+    .flatMap(rolledOut(context));
+}
+
+const API_SERVER = 'kube-apiserver.service';
+
+/** A learner refuses what API servers ask: one that is there already is sent to a new member when that votes. */
+function oncePromoted(context: Context): (installation: Installation) => Installation {
+  const by = knownMembers(context)?.by;
+  return (installation) => {
+    const { host, component, inputs, start } = installation;
+    if (by === undefined || component !== kubeApiserver || !isLoaded(context, host, API_SERVER)) return installation;
+    const after = (isEtcdMember(host) ? [host] : etcdMembers(context.cluster)).map((member) => promotedStep(by, member));
+    return { host, component, inputs: inputs.map((step) => waiting(step, { after })), start: start && waiting(start, { after }) };
+  };
+}

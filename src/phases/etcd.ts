@@ -12,7 +12,7 @@ import { untilDone } from './steps/manifests.ts';
 import { hasData, hasLostData, knownMembers, peerUrl, refuseSplitEtcd, type KnownMembers, type Member } from '../view/members.ts';
 import { rolledOut } from './rollout/index.ts';
 import { runningOn } from '../view/running.ts';
-import { admissionStep, unitStep } from './steps/step-ids.ts';
+import { admissionStep, promotedStep, unitStep } from './steps/step-ids.ts';
 
 const ENVIRONMENT = '/etc/etcd/bootstrap.env';
 
@@ -93,7 +93,7 @@ function joinInTurn(
       after: etcdMembers(context.cluster).map(admissionStep),
     };
     const promote: Desired = {
-      id: stepId(by.name, 'etcd', `promote-${host.name}`),
+      id: promotedStep(by, host),
       host: by.name,
       summary: `promote ${host.name} when it has caught up`,
       action: { kind: 'script', script: promoteLearner(host) },

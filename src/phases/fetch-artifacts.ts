@@ -22,7 +22,7 @@ export const fetchArtifacts: Phase<Context> = {
       {
         id: fetchStep,
         host: OPERATOR,
-        summary: `fetch ${artefacts.length} artefacts for Kubernetes ${context.versions.kubernetes}`,
+        summary: `fetch ${artefacts.length} ${artefacts.length === 1 ? 'artefact' : 'artefacts'} for Kubernetes ${context.versions.kubernetes}`,
         action: { kind: 'local', task: 'fetch', parameters },
       },
     ];

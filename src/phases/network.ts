@@ -4,7 +4,7 @@ import { etcdStore, flanneld } from '../components/flanneld.ts';
 import { kubeControllerManager } from '../components/kube-controller-manager.ts';
 import { kubeProxy } from '../components/kube-proxy.ts';
 import { kubelet } from '../components/kubelet.ts';
-import { isNode, KUBECTL, leasesInEtcd } from '../components/topology.ts';
+import { controlPlanes, isNode, KUBECTL, leasesInEtcd } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, waiting, type Desired } from '../engine/step.ts';
@@ -75,7 +75,8 @@ const noteSysctls = (start: Desired): Desired => ({
  */
 function onceNodesGetSubnets(context: Context, first: readonly Desired[]): Desired[] {
   const observer = observerOf(context);
-  if (leasesInEtcd(context.cluster) || observer === undefined || isLoaded(context, observer, CONTROLLER_MANAGER)) return [...first];
+  const hasOne = controlPlanes(context.cluster).some((host) => isLoaded(context, host, CONTROLLER_MANAGER));
+  if (leasesInEtcd(context.cluster) || observer === undefined || hasOne) return [...first];
   const starts = first.filter(startsFlanneld);
   const given: Desired = {
     id: stepId(observer.name, kubeControllerManager.name, 'subnets'),

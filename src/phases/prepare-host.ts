@@ -1,6 +1,7 @@
 import { sh } from '../base/quote.ts';
 import { declarations } from '../components/declare.ts';
 import { FORMER_SYSCTL_FILE, kernelModules, node } from '../components/node.ts';
+import { isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { VAR } from '../engine/state.ts';
@@ -68,7 +69,7 @@ function formerFiles(context: Context, host: Host): Desired[] {
 /** A kernel that has the features needs no modules; one that has them as modules may not have loaded them yet. */
 function modules(context: Context, host: Host): Desired[] {
   const { unloaded = [] } = context.facts[host.name]!.kernelFeatures;
-  if (!kernelModules.some((name) => unloaded.includes(name))) return [];
+  if (!isNode(host) || !kernelModules.some((name) => unloaded.includes(name))) return [];
   return [
     {
       id: stepId(host.name, 'prepare-host', 'modules'),

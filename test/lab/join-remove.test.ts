@@ -10,6 +10,7 @@ import { installClient, MODES, startClients, type Outcome } from '../helpers/api
 import { killedAt, watched, whenDone } from '../helpers/apply.ts';
 import { difference, FINGERPRINT } from '../helpers/fingerprint.ts';
 import { testLab, type Finished, type TestLab } from '../helpers/lab.ts';
+import { withRoles } from '../helpers/roles.ts';
 
 interface Event {
   code: string;
@@ -137,8 +138,11 @@ describe('a cluster of one control plane and one worker', () => {
     expect([exitCode, stderr]).toEqual([5, expect.stringContaining('it would leave no control plane [REMOVE_UNSAFE]')]);
   });
 
-  test('gets two more control planes, whose members of etcd are promoted one after the other', async () => {
-    await writeFile(clusterFile, (await readFile(clusterFile, 'utf8')).replace(/^ +hosts:\n/m, `$&${lines['cp-2']}${lines['cp-3']}`));
+  test('gets two more control planes, one of which was a worker, whose members of etcd are promoted one after the other', async () => {
+    const grown = (await readFile(clusterFile, 'utf8')).replace(/^ +hosts:\n/m, `$&${lines['cp-2']}${lines['cp-3']}`);
+    await writeFile(clusterFile, withRoles(grown, { 'cp-2': undefined, 'cp-3': 'worker' }));
+    await lab.ok('join', 'cp-3', '--yes');
+    await writeFile(clusterFile, grown);
     await lab.ok('join', 'cp-2', 'cp-3', '--yes');
     expect(await members()).toEqual(['cp-1 started', 'cp-2 started', 'cp-3 started']);
     expect(await nodes()).toEqual(['cp-1', 'cp-2', 'cp-3', 'w-2']);

@@ -1,11 +1,11 @@
-import { finding, perHost, type PreflightCheck } from './preflight.ts';
+import { finding, perNode, type PreflightCheck } from './preflight.ts';
 
 /** A limit of the machine and each user: the kubelet, containerd, systemd and every pod that watches files as root take from one budget. */
 export const inotify: PreflightCheck = {
   id: 'inotify',
   title: 'There are inotify instances enough',
   run: (context) =>
-    perHost(context, ({ name }, { container, kernelFeatures: { inotifyInstances } }) => {
+    perNode(context, ({ name }, { container, kernelFeatures: { inotifyInstances } }) => {
       // A container shares the budget of its machine with its siblings, and cannot raise it.
       const least = container === undefined ? 128 : 1024;
       if (inotifyInstances >= least) return [];

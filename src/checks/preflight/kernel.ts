@@ -1,7 +1,7 @@
 import { atLeast } from '../../facts/os/os.ts';
 import type { Cluster } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
-import { finding, list, perHost, type PreflightCheck } from './preflight.ts';
+import { finding, list, perNode, type PreflightCheck } from './preflight.ts';
 
 interface Need {
   missing(facts: Facts): boolean;
@@ -63,7 +63,7 @@ export const kernel: PreflightCheck = {
   id: 'kernel',
   title: 'The kernel can do what the cluster asks of it',
   run: (context) =>
-    perHost(context, ({ name }, facts) => {
+    perNode(context, ({ name }, facts) => {
       const { cgroup, cgroupControllers } = facts.kernelFeatures;
       const off = controllers.filter((controller) => cgroupControllers !== undefined && !cgroupControllers.includes(controller));
       return [

@@ -1,3 +1,4 @@
+import { isNode } from '../../components/topology.ts';
 import type { Facts } from '../../facts/facts.ts';
 import type { Host } from '../../config/cluster.ts';
 import { finding, list, type PreflightCheck } from './preflight.ts';
@@ -12,7 +13,7 @@ export const mtu: PreflightCheck = {
   id: 'mtu',
   title: 'The MTU is the same everywhere',
   run({ cluster, hosts, network }) {
-    const seen = cluster.hosts.flatMap((host) => {
+    const seen = cluster.hosts.filter(isNode).flatMap((host) => {
       const facts = hosts[host.name];
       const value = facts === undefined ? undefined : mtuOf(host, facts);
       return value === undefined ? [] : [{ name: host.name, mtu: value }];

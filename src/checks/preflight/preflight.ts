@@ -1,4 +1,5 @@
 import type { PortSpec } from '../../components/component.ts';
+import { isNode } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
 import type { Check, Finding } from '../check.ts';
@@ -54,6 +55,9 @@ export function perHost(
     return facts === undefined ? [] : ask(host, facts).filter((answer) => answer !== undefined);
   });
 }
+
+/** The same of what only pods, their runtime and the kubelet need: a host with etcd alone is not asked. */
+export const perNode: typeof perHost = (context, ask) => perHost(context, (host, facts) => (isNode(host) ? ask(host, facts) : []));
 
 /** Whether we have installed something on this host before. */
 export function isOurs(facts: Facts): boolean {

@@ -1,12 +1,12 @@
 import { asksNodes } from '../../components/coredns.ts';
 import { isNode } from '../../components/topology.ts';
-import { finding, list, perHost, type PreflightCheck, type PreflightContext } from './preflight.ts';
+import { finding, list, perNode, type PreflightCheck, type PreflightContext } from './preflight.ts';
 
 export const resolver: PreflightCheck = {
   id: 'resolver',
   title: 'There is a name server that pods can reach',
   run: (context) =>
-    perHost(context, ({ name }, { resolvConf: { path, nameservers, missing } }) => {
+    perNode(context, ({ name }, { resolvConf: { path, nameservers, missing } }) => {
       if (missing)
         return [
           finding('error', name, {

@@ -1,12 +1,12 @@
 import { sh } from '../../base/quote.ts';
-import { finding, list, perHost, size, type PreflightCheck } from './preflight.ts';
+import { finding, list, perNode, size, type PreflightCheck } from './preflight.ts';
 
 /** The kubelet refuses to start with swap on (failSwapOn), because memory limits would not hold. */
 export const swap: PreflightCheck = {
   id: 'swap',
   title: 'Swap is off',
   run: (context) =>
-    perHost(context, ({ name }, facts) => {
+    perNode(context, ({ name }, facts) => {
       const later = facts.boot?.swapServices ?? [];
       if (facts.swap.length === 0)
         return later.map((service) =>

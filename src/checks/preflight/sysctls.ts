@@ -1,5 +1,5 @@
 import { SYSCTL_FILE, sysctls as needed } from '../../components/node.ts';
-import { finding, perHost, type PreflightCheck } from './preflight.ts';
+import { finding, perNode, type PreflightCheck } from './preflight.ts';
 
 const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
 
@@ -11,7 +11,7 @@ export const sysctls: PreflightCheck = {
   id: 'sysctls',
   title: 'Kernel parameters stay as nodes need them after a reboot',
   run: (context) =>
-    perHost(context, ({ name }, { boot }) =>
+    perNode(context, ({ name }, { boot }) =>
       (boot?.sysctls ?? []).flatMap(({ place, key, value }) => {
         const should = wanted[key];
         if (should === undefined || should === value || nameOf(place).replace(/:\d+$/, '') <= nameOf(SYSCTL_FILE)) return [];

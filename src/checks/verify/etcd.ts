@@ -34,9 +34,9 @@ export const etcd: VerifyCheck = {
   covers: isEtcdMember,
   probe(host, context) {
     const health = healthProbe(context, { host, component: 'etcd' });
-    if (health === undefined || !isControlPlane(host)) return health;
-    // Only a control plane's host has a client certificate.
-    return `${health}
+    if (!isControlPlane(host)) return health;
+    // The members as its API server sees them, wherever they run.
+    return `${health ?? ''}
 echo '@members'; ${ETCDCTL} --command-timeout=5s member list -w json
 echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w json 2>/dev/null`;
   },
@@ -56,7 +56,7 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
     // What either says of its members and its leader would send the operator to mend the other.
     const split = splitOf(views.map(({ host, members }) => ({ by: host, peerUrls: members.flatMap(({ peerURLs }) => peerURLs) })));
     const findings = [
-      ...healthFindings(context, 'etcd'),
+      ...healthFindings(context, 'etcd', hosts),
       ...(split
         ? [failing([], split.message, { hint: split.hint })]
         : [...memberFindings(context, views), ...statusFindings(views[0]?.statuses ?? [])]),

@@ -19,8 +19,8 @@ printf '%s\\n' "$s_said"`;
 }
 
 /** The hosts on which the component is not well, by what its probe printed first. */
-export function healthFindings(context: CheckContext, component: string): VerifyFinding[] {
-  return context.cluster.hosts.flatMap((host) => {
+export function healthFindings(context: CheckContext, component: string, hosts = context.cluster.hosts): VerifyFinding[] {
+  return hosts.flatMap((host) => {
     const said = context.seen(host);
     if (said === undefined || said.startsWith('HTTP 200')) return [];
     const [first = '', ...rest] = said.split(/\n(?=@)/)[0]!.split('\n');

@@ -21,7 +21,8 @@ export const pods: VerifyCheck = {
   title: 'A pod starts on every node',
   covers: isNode,
   trial: true,
-  run({ trial }) {
+  run({ trial, cluster, unread }) {
+    if (unread.length === 0 && !cluster.hosts.some(isNode)) return notTried('no node is installed yet');
     if (trial.problem === UNANSWERED) return notTried(UNANSWERED);
     if (trial.observer === undefined) {
       const hint = 'look at what the checks of the API server and etcd say';

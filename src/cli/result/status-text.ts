@@ -75,7 +75,7 @@ function rowOf({ name, roles, node, version = '-', units, summary, certificates,
   return [
     name,
     roles.join(','),
-    paint(node === 'Ready' ? 'green' : node === 'Unknown' ? 'yellow' : 'red', node),
+    roles.every((role) => role === 'etcd') ? '-' : paint(node === 'Ready' ? 'green' : node === 'Unknown' ? 'yellow' : 'red', node),
     version,
     paint(running ? 'green' : 'red', summary),
     certificates,

@@ -1,19 +1,22 @@
-import { isControlPlane } from '../../components/topology.ts';
+import { isServer } from '../../components/topology.ts';
 import type { Phase } from '../../engine/phase.ts';
 import { waiting } from '../../engine/step.ts';
 import { endpointLists } from '../api-endpoint.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
+import { keepingVersions } from '../context/versions.ts';
 import { afterwards, reached, stepOf } from './removal.ts';
 
-/** Nobody is sent to an API server that is about to stop. */
+/** Nobody is sent to an API server or a member of etcd that is about to stop. */
 export const leaveEndpoints: Phase<Context> = {
   id: 'leave-endpoints',
   title: 'Leave the API endpoints',
-  summary: 'Takes the API servers that go from the lists of all other hosts.',
+  summary: 'Takes the API servers and members of etcd that go from the lists of all other hosts.',
   plan(context) {
-    const leaving = plannedHosts(context).filter(isControlPlane);
+    const leaving = plannedHosts(context).filter(isServer);
     if (leaving.length === 0) return [];
     const drained = leaving.map((host) => stepOf(context, 'drain', host));
-    return endpointLists(afterwards(context), reached(context)).map((step) => waiting(step, { after: drained }));
+    return endpointLists(keepingVersions(afterwards(context)), { hosts: reached(context), changed: leaving }).map((step) =>
+      waiting(step, { after: drained }),
+    );
   },
 };

@@ -1,5 +1,6 @@
 import { quote } from '../../base/quote.ts';
 import { ETCDCTL, etcdctlAt } from '../../components/etcd.ts';
+import { kubeApiserver } from '../../components/kube-apiserver.ts';
 import { etcdClientUrl, isControlPlane, leasesInEtcd } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
@@ -8,7 +9,7 @@ import { knownMembers, type Member } from '../../view/members.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
 import { untilDone } from '../steps/manifests.ts';
-import { reloadStep } from '../steps/step-ids.ts';
+import { reloadStep, servesStep } from '../steps/step-ids.ts';
 import { afterwards, reached, staying, stepOf, type Removal } from './removal.ts';
 
 /** A control plane stops serving before its etcd goes; a member leaves while it still counts. */
@@ -20,6 +21,9 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
     plan(context) {
       const known = knownMembers(afterwards(context));
       const unlisted = reached(context).map(reloadStep);
+      const unnamed = reached(context)
+        .filter(isControlPlane)
+        .map((host) => servesStep(host, kubeApiserver));
       return plannedHosts(context).flatMap((host): Desired[] => {
         const member = known?.members.find(({ name }) => name === host.name);
         const stopApi: Desired = {
@@ -32,7 +36,8 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
           },
           after: [stepOf(context, 'drain', host), ...unlisted],
         };
-        const serves = isControlPlane(host) && !dead && context.facts[host.name] !== undefined;
+        const isThere = !dead && context.facts[host.name] !== undefined;
+        const serves = isThere && isControlPlane(host);
         if (!member) return serves ? [stopApi] : [];
         return [
           ...(serves ? [stopApi] : []),
@@ -43,9 +48,9 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
             summary: `take ${host.name} out of etcd`,
             action: {
               kind: 'script',
-              script: leaveScript(context, { host, member, heir: serves ? heirOf(context, known!.members, member) : undefined }),
+              script: leaveScript(context, { host, member, heir: isThere ? heirOf(context, known!.members, member) : undefined }),
             },
-            after: [stepOf(context, 'drain', host), stopApi.id],
+            after: [stepOf(context, 'drain', host), stopApi.id, ...unnamed],
           },
         ];
       });

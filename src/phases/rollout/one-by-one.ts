@@ -8,19 +8,29 @@ import { etcd, etcdctlOfMember, hasDataOf, LOCAL_ETCDCTL } from '../../component
 import { serverComponents as components } from '../../components/index.ts';
 import { kubeApiserver } from '../../components/kube-apiserver.ts';
 import { node } from '../../components/node.ts';
-import { etcdClientUrl, isControlPlane, isEtcdMember, KUBECTL, nodeAddress, noticeSeconds } from '../../components/topology.ts';
+import {
+  controlPlanes,
+  etcdClientUrl,
+  etcdMembers,
+  isControlPlane,
+  isEtcdMember,
+  KUBECTL,
+  nodeAddress,
+  noticeSeconds,
+} from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { reasonFor } from '../../engine/actions/index.ts';
 import { wantedDigest } from '../../engine/plan.ts';
 import { KEPT } from '../../engine/state.ts';
 import { stepId, waiting, type Desired } from '../../engine/step.ts';
+import { quorumOf } from '../../view/members.ts';
 import { runningOn } from '../../view/running.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { foreignUnits } from '../foreign/units.ts';
 import { installOn, stepsOf, type Installation, type UnitStep } from '../steps/install.ts';
 import { savedStep, servesStep, unitStep } from '../steps/step-ids.ts';
-import { afterNodes } from './batches.ts';
-import { isLoaded, RESTARTS, running, serves } from './turn.ts';
+import { afterNodes, hasTurn } from './batches.ts';
+import { isLoaded, restarts, RESTARTS, running, serves } from './turn.ts';
 
 const unitOf = ({ name }: Component): string => `${name}.service`;
 const carriesApi = (component: Component): boolean => component === etcd || component === kubeApiserver;
@@ -36,10 +46,10 @@ export function oneByOne(context: Context): (installation: Installation) => Desi
   if (turns.some((host) => foreignUnits(context, host).length > 0)) return (installation) => stepsOf([installation]);
   const shared = new Map(turns.map((host) => [host, filesOf(context, host, node).map(({ id }) => id)]));
   const intact = new Map(turns.map((host) => [host, isIntact(context, host)]));
-  const effect = turns.filter((host) => isControlPlane(host)).length > 1 ? 'the API goes on answering' : 'the API is away for some seconds';
+  const effect = takesApiAway(context, turns) ? 'the API is away for some seconds' : 'the API goes on answering';
   return (installation) => {
     const { host, component, inputs, start } = installation;
-    if (start === undefined || !turns.includes(host) || !isLoaded(context, host, unitOf(component))) return stepsOf([installation]);
+    if (start === undefined || !turns.includes(host) || !hasGate(context, host, component)) return stepsOf([installation]);
     if (!serves(context, host, unitOf(component))) return [...inputs, start, gate(context, host, component)];
     const others = turns.slice(0, turns.indexOf(host));
     const turn = {
@@ -64,6 +74,26 @@ export function oneByOne(context: Context): (installation: Installation) => Desi
     ];
   };
 }
+
+/** Whether one of these hosts restarts the only API server that is there, or a member without which etcd has no quorum. */
+function takesApiAway(context: Context, turns: readonly Host[]): boolean {
+  const there = (hosts: readonly Host[], component: Component): number =>
+    hosts.filter((host) => turns.includes(host) || serves(context, host, unitOf(component))).length;
+  const members = etcdMembers(context.cluster);
+  const sparesServer = there(controlPlanes(context.cluster), kubeApiserver) > 1;
+  const sparesMember = there(members, etcd) > quorumOf(members.length);
+  return turns
+    .flatMap((host) => installOn(context, host, etcd, kubeApiserver))
+    .filter((installation) => restarts(context, installation))
+    .some(({ host, component }) => (isControlPlane(host) && !sparesServer) || (component === etcd && !sparesMember));
+}
+
+/**
+ * Whether others wait for it by a step of its own. What is new serves when all of its host is up; but a worker that becomes a control plane is up only after
+ * its turn as a node, which comes when the API servers serve.
+ */
+export const hasGate = (context: Context, host: Host, component: Component): boolean =>
+  isLoaded(context, host, unitOf(component)) || (component === kubeApiserver && hasTurn(context, host));
 
 /**
  * Another minor of etcd converts the data as soon as the last member has it, and the one before does not start with them. So it is a change of its own, which
@@ -157,7 +187,7 @@ function gate(context: Context, host: Host, component: Component): Desired {
   return {
     id: servesStep(host, component),
     host: host.name,
-    summary: `wait until ${component.name} serves again`,
+    summary: `wait until ${component.name} serves${isLoaded(context, host, unitOf(component)) ? ' again' : ''}`,
     action: {
       kind: 'wait',
       ...(isControlPlane(host) && carriesApi(component) ? { before: `${CLUSTER} >${KNOWN}` } : {}),

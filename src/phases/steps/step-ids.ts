@@ -31,6 +31,8 @@ export const unitStep = (host: Named, component: Named): StepId => stepId(host.n
 export const servesStep = (host: Named, component: Named): StepId => stepId(host.name, component.name, 'serves');
 /** What ran with certificates that have ended runs anew. */
 export const revivedStep = (host: Named, part: 'servers' | 'node'): StepId => stepId(host.name, 'revive', part);
+/** The new member of etcd votes, and answers clients. `by`: the control plane that sees to it. */
+export const promotedStep = (by: Named, host: Named): StepId => stepId(by.name, 'etcd', `promote-${host.name}`);
 /** The load balancer of the host has read its list again. */
 export const reloadStep = (host: Named): StepId => stepId(host.name, 'api-endpoint', 'reload');
 /** The host's firewall lets in whom it is to let in. */

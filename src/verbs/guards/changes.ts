@@ -5,9 +5,10 @@ import { DATA } from '../../components/etcd.ts';
 import { etcdStore } from '../../components/flanneld.ts';
 import { isControlPlane, isEtcdMember, isNode, leasesInEtcd } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
-import { plannedHosts, stateOf, type Context } from '../../phases/context/context.ts';
+import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
 import { nodesOfOtherBackends } from '../../phases/nodes.ts';
+import { isLoaded } from '../../phases/rollout/turn.ts';
 import { versionsRunning } from '../../view/upgrades.ts';
 import { runningOn, versionsOf, type FixedFlag } from '../../view/running.ts';
 
@@ -218,9 +219,11 @@ function backendChanges(context: Context): SlipwayError[] {
 function roleChanges(context: Context): SlipwayError[] {
   return context.cluster.hosts.flatMap((host) => {
     if (context.facts[host.name]?.cluster === undefined) return [];
+    const has = (daemon: string): boolean => isLoaded(context, host, `${daemon}.service`);
     const had = [
-      ...(!isControlPlane(host) && stateOf(context, host).units['kube-apiserver.service']?.loaded ? ['control-plane'] : []),
-      ...(!isEtcdMember(host) && hasData(context, host) && stateOf(context, host).units['etcd.service']?.loaded ? ['etcd'] : []),
+      ...(!isControlPlane(host) && has('kube-apiserver') ? ['control-plane'] : []),
+      ...(!isEtcdMember(host) && hasData(context, host) && has('etcd') ? ['etcd'] : []),
+      ...(!isNode(host) && !has('kube-apiserver') && has('kubelet') ? ['worker'] : []),
     ];
     return had.length === 0 ? [] : [roleChanged(host, had)];
   });

@@ -1,6 +1,16 @@
-import { controlPlanes, isServer } from '../../components/topology.ts';
-import type { Context } from '../../phases/context/context.ts';
+import { SlipwayError } from '../../base/errors.ts';
+import { list, several } from '../../base/words.ts';
+import type { Component } from '../../components/component.ts';
+import { etcd } from '../../components/etcd.ts';
+import { kubelet } from '../../components/kubelet.ts';
+import { controlPlanes, etcdMembers, isServer } from '../../components/topology.ts';
+import type { Host } from '../../config/cluster.ts';
+import type { Step } from '../../engine/step.ts';
+import { isBare, plannedHosts, type Context } from '../../phases/context/context.ts';
 import { leftUnlabelled } from '../../phases/nodes.ts';
+import { isLoaded } from '../../phases/rollout/turn.ts';
+import { unitStep } from '../../phases/steps/step-ids.ts';
+import { hasData, quorumOf } from '../../view/members.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 import { debtText, readDebts } from '../owed.ts';
 
@@ -27,5 +37,32 @@ export function warnOfUnlabelled(context: Context, { emit }: OpenCluster): void 
     code: 'warning',
     message: `labels and taints of ${unlabelled.join(', ')} are not set: that is done through a control plane, and --limit has none`,
     hint: `run slipway apply afterwards, or --limit ${[observer, ...unlabelled].join(',')}`,
+  });
+}
+
+/**
+ * Refuses to start what would wait in vain for hosts that are not installed, and are outside of the limit: a new etcd answers when most of its members run,
+ * and a node needs a control plane. Hosts that were not read may be there. Throws FOUNDERS_LEFT_OUT (refused).
+ */
+export function refuseWithoutFounders(steps: readonly Step[], context: Context): void {
+  const planned = plannedHosts(context);
+  const ids = new Set(steps.map(({ id }) => id));
+  const starts = (component: Component): boolean => planned.some((host) => ids.has(unitStep(host, component)));
+  const isLeftOut = (host: Host): boolean =>
+    !planned.includes(host) && isBare(context, host) && !isLoaded(context, host, 'kube-apiserver.service');
+  const members = etcdMembers(context.cluster);
+  const absent = members.filter(isLeftOut);
+  const quorum = quorumOf(members.length);
+  const lacksEtcd = members.length - absent.length < quorum && !members.some((host) => hasData(context, host));
+  const lacksApi = starts(kubelet) && controlPlanes(context.cluster).every(isLeftOut);
+  if (!lacksApi && !(lacksEtcd && (starts(etcd) || starts(kubelet)))) return;
+  const missing = [...new Set([...(lacksEtcd ? absent : []), ...(lacksApi ? controlPlanes(context.cluster) : [])])].map(({ name }) => name);
+  const why = lacksApi
+    ? 'a node needs a control plane'
+    : `a new etcd answers when most of its members run (${quorum} of ${members.length})`;
+  throw new SlipwayError(`${several(planned.map(({ name }) => name))} cannot be installed without ${list(missing)}: ${why}`, {
+    code: 'FOUNDERS_LEFT_OUT',
+    category: 'refused',
+    hint: `add ${list(missing)} to --limit; to begin with a smaller cluster, write only its hosts to the cluster file, and slipway join the others later`,
   });
 }

@@ -318,7 +318,8 @@ describe('a load balancer that runs', () => {
   });
 
   test('reads its list again when the API server that is new in it serves, and is not restarted', () => {
-    const context = running(controlPlanes(['cp-1', 'w-1'], { limit: ['w-2'] }));
+    const others = running(controlPlanes(['cp-1', 'w-1'], { limit: ['w-2'] }));
+    const context = { ...others, states: { ...others.states, 'w-2': emptyState } };
     const steps = makePlan(join, context, context.states).steps.filter(({ id }) => id.startsWith('w-1/api-endpoint/'));
     expect(steps.map(({ id }) => id)).toEqual(['w-1/api-endpoint/file/etc/slipway/api-endpoint/haproxy.cfg', 'w-1/api-endpoint/reload']);
     expect(steps[1]!.needs).toEqual([steps[0]!.id, 'w-2/ready/units']);

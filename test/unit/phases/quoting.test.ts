@@ -68,6 +68,7 @@ wait`;
       'X/etcd/add-X',
       'X/etcd/promote-X',
       'X/flannel-store/users',
+      'X/kube-apiserver/serves',
       'X/nodes/X',
       'X/ready/units',
       'X/remove/node-X',

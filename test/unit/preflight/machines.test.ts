@@ -1,4 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
+import type { Host } from '../../../src/config/cluster.ts';
+import type { Facts } from '../../../src/facts/facts.ts';
 import { change, clusterOf, findings, kernelFeatures, withoutCommands } from './hosts.ts';
 
 const GiB = 2 ** 30;
@@ -409,4 +411,17 @@ test('SELinux that enforces is refused, and permissive is fine', () => {
   expect(findings({ facts: { 'w-1': change({ selinux: 'enforcing' }), 'w-2': change({ selinux: 'permissive' }) } })).toEqual([
     'error selinux [w-1] SELinux is enforcing, and its policy keeps HAProxy from the ports of the API -> Make it permissive (setenforce 0, and SELINUX=permissive in /etc/selinux/config). With a policy of your own: --skip-check selinux; ausearch -m avc -ts recent shows what it denies.',
   ]);
+});
+
+test('a host with etcd alone is not asked for what pods need', () => {
+  const unfit = (facts: Facts): Facts =>
+    kernelFeatures({ overlay: false, inotifyInstances: 8 })({
+      ...facts,
+      swap: [{ device: '/dev/sda2', size: GiB }],
+      resolvConf: { ...facts.resolvConf, nameservers: [] },
+    });
+  const usual = clusterOf();
+  const cluster = { ...usual, hosts: usual.hosts.map((host): Host => (host.name === 'w-1' ? { ...host, roles: ['etcd'] } : host)) };
+  expect(findings({ facts: { 'w-1': unfit } })).toHaveLength(4);
+  expect(findings({ cluster, facts: { 'w-1': unfit } })).toEqual([]);
 });
