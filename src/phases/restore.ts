@@ -2,11 +2,12 @@ import { SlipwayError } from '../base/errors.ts';
 import { quote, type Shell } from '../base/quote.ts';
 import { list, several, size } from '../base/words.ts';
 import { DATA, LOCAL_ETCDCTL } from '../components/etcd.ts';
-import { BIN, isControlPlane, isEtcdMember, KUBECTL } from '../components/topology.ts';
+import { BIN, controlPlanes, isControlPlane, isEtcdMember, KUBECTL } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
+import { isLoaded } from './rollout/turn.ts';
 import { untilDone } from './steps/manifests.ts';
 import { dataSize, hasData, knownMembers, peerUrl } from '../view/members.ts';
 
@@ -17,6 +18,8 @@ export interface RestoreFrom {
   othersAreGone: boolean;
 }
 
+const API_SERVER = 'kube-apiserver.service';
+
 /** The one host of the plan becomes the only member of an etcd that has its data. */
 export const restoreMember: Phase<Context> = {
   id: 'restore-member',
@@ -26,29 +29,26 @@ export const restoreMember: Phase<Context> = {
     plannedHosts(context).flatMap((host): Desired[] => {
       // An earlier run may have come so far.
       const restored = knownMembers(context) !== undefined;
-      const serves = restored && stateOf(context, host).units['kube-apiserver.service']?.active === 'active';
-      return [
-        ...(restored
-          ? []
-          : [
-              {
-                id: stepId(host.name, 'restore', 'etcd'),
-                host: host.name,
-                summary: `make ${host.name} the only member of etcd, with the data that it has`,
-                action: { kind: 'script' as const, script: restoreScript(context, host) },
-              },
-            ]),
-        ...(serves || !isControlPlane(host)
-          ? []
-          : [
-              {
-                id: stepId(host.name, 'restore', 'api'),
-                host: host.name,
-                summary: 'start its API server, and anew what remembers the cluster as it was',
-                action: { kind: 'script' as const, script: START_API },
-              },
-            ]),
-      ];
+      const etcd: Desired = {
+        id: stepId(host.name, 'restore', 'etcd'),
+        host: host.name,
+        summary: `make ${host.name} the only member of etcd, with the data that it has`,
+        action: { kind: 'script', script: restoreScript(context, host) },
+      };
+      // Its clients: the API server beside it, and those that have no member of their own.
+      const clients = controlPlanes(context.cluster).filter(
+        (one) => one === host || (!isEtcdMember(one) && isLoaded(context, one, API_SERVER)),
+      );
+      const api = clients
+        .filter((client) => !(restored && stateOf(context, client).units[API_SERVER]?.active === 'active'))
+        .map(({ name }): Desired => ({
+          id: stepId(name, 'restore', 'api'),
+          host: name,
+          summary: 'start its API server, and anew what remembers the cluster as it was',
+          action: { kind: 'script', script: START_API },
+          after: [etcd.id],
+        }));
+      return restored ? api : [etcd, ...api];
     }),
 };
 

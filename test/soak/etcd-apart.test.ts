@@ -53,6 +53,7 @@ describe('a cluster with three members of etcd on hosts of their own', () => {
   test('is restored from the one member that is left', async () => {
     for (const host of ['w-1', 'w-3']) await powerOff({ name: lab.name, host });
     await lab.ok('restore', '--from-member', 'w-2', '--others-are-gone', '--confirm', lab.name);
+    expect(await lab.kubectl('get configmap kept -o name')).toBe('configmap/kept');
     for (const host of ['w-1', 'w-3']) await lab.ok('remove', host, '--dead', '--yes');
     await lab.ok('verify');
     await expectAsItWas();

@@ -90,7 +90,7 @@ async function fromMember(from: { member: string; othersAreGone: boolean }, call
         ...lost.map((host) => `  slipway remove ${host.name} --dead`),
         '  slipway verify',
         'Keep the lost ones from starting again as they are: together they could go on as a second cluster, with the old data.',
-        'Then join new control planes. The data as they were stay on the host, in /var/lib/etcd/before-restore-*: slipway restore --discard deletes them.',
+        'Then join new members. The data as they were stay on the host, in /var/lib/etcd/before-restore-*: slipway restore --discard deletes them.',
       ]),
     );
   });
