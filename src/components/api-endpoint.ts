@@ -7,11 +7,12 @@ import { oomScore } from './resources.ts';
 import { API_ENDPOINT_PORT, controlPlanes, isNode, nodeAddress, noticeSeconds, PKI, UNITS } from './topology.ts';
 
 const DIRECTORY = '/etc/slipway/api-endpoint';
+export const API_ENDPOINT_UNIT = 'api-endpoint.service';
+const UNIT_FILE = `${UNITS}/${API_ENDPOINT_UNIT}`;
 const RUN = '/run/api-endpoint';
 export const CONFIG = `${DIRECTORY}/haproxy.cfg`;
 /** A copy of what HAProxy has read last. */
 const CONFIG_IN_USE = `${RUN}/haproxy.cfg`;
-export const API_ENDPOINT_UNIT = 'api-endpoint.service';
 const identity = { name: 'api-endpoint', user: 'slipway-api-endpoint' };
 const client = clientCertificate(identity);
 /** As what it asks API servers whether they are ready: flags of kubectl. */
@@ -26,6 +27,12 @@ const AUTHORITY = `${PKI}/ca.crt`;
 export const ENDPOINT_READS: readonly string[] = [CONFIG, client.certificatePath, client.keyPath];
 /** Shell text that succeeds when it has read them as they are, and the authority since that was written. */
 export const ENDPOINT_HAS_READ = `cmp -s ${CONFIG} ${CONFIG_IN_USE} && [ ! ${AUTHORITY} -nt ${CONFIG_IN_USE} ] && ${bothOf} | cmp -s - ${PAIR}`;
+
+/** Shell text that takes it from a node on which nothing is sent to it any more. The package stays until the host is given back. */
+export const WITHDRAW_ENDPOINT = sh`! grep -qsF ${`127.0.0.1:${API_ENDPOINT_PORT}`} /etc/kubernetes/*.conf || exit 0
+systemctl disable --now ${API_ENDPOINT_UNIT}
+rm -rf ${[DIRECTORY, client.certificatePath, client.keyPath, UNIT_FILE]}
+systemctl daemon-reload`;
 
 /** What HAProxy calls the API servers together. */
 export const ENDPOINT_BACKEND = 'control-planes';
@@ -75,7 +82,7 @@ export const apiEndpoint: Component = {
   summary: 'HAProxy on the loopback of every node, in front of all control planes.',
   runsOn: (host, cluster) => isNode(host) && cluster.api.endpoint === 'node-local',
   rollout: 'batches',
-  ownedPaths: [`${UNITS}/${API_ENDPOINT_UNIT}`],
+  ownedPaths: [UNIT_FILE],
   declare: ({ cluster, facts }) => ({
     packages: apiEndpointPackages,
     directories: [{ path: DIRECTORY, mode: '0700' }],
@@ -103,7 +110,7 @@ export const apiEndpoint: Component = {
     certificates: [client],
     unit: {
       name: API_ENDPOINT_UNIT,
-      path: `${UNITS}/${API_ENDPOINT_UNIT}`,
+      path: UNIT_FILE,
       template: 'api-endpoint/api-endpoint.service.hbs',
       data: {
         config: CONFIG,

@@ -1,25 +1,80 @@
-import { API_ENDPOINT_UNIT, apiEndpoint as component, CONFIG, ENDPOINT_HAS_READ, ENDPOINT_READS } from '../components/api-endpoint.ts';
+import { sh } from '../base/quote.ts';
+import {
+  API_ENDPOINT_UNIT,
+  apiEndpoint as component,
+  CONFIG,
+  ENDPOINT_HAS_READ,
+  ENDPOINT_READS,
+  WITHDRAW_ENDPOINT,
+} from '../components/api-endpoint.ts';
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { flanneld } from '../components/flanneld.ts';
-import { controlPlanes, isEtcdMember, leasesInEtcd } from '../components/topology.ts';
+import { kubelet } from '../components/kubelet.ts';
+import { controlPlanes, isEtcdMember, KUBECTL, leasesInEtcd, nodeApiServer, noticeSeconds } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import type { Desired, StepId } from '../engine/step.ts';
+import { stepId, type Desired, type StepId } from '../engine/step.ts';
 import { plannedHosts, type Context } from './context/context.ts';
 import { memberLists } from './control-plane.ts';
 import { install, type Installation } from './steps/install.ts';
+import { observerOf } from './nodes.ts';
 import { ready } from './ready.ts';
 import { rolledOut } from './rollout/index.ts';
 import { hasGate } from './rollout/one-by-one.ts';
-import { serves } from './rollout/turn.ts';
-import { readyStep, reloadStep, servesStep, trustStep, unitStep } from './steps/step-ids.ts';
+import { isLoaded, nodesFirst, serves } from './rollout/turn.ts';
+import { apiStep, balancerStep, readyStep, reloadStep, servesStep, trustStep, unitStep } from './steps/step-ids.ts';
 
 export const apiEndpoint: Phase<Context> = {
   id: 'api-endpoint',
   title: 'API endpoint on every node',
-  summary: 'Starts the load balancer through which a node reaches all API servers.',
-  plan: (context) => install(context, component).flatMap(withReload(context)),
+  summary:
+    'Starts the load balancer through which a node reaches all API servers; or waits for the one that the cluster file names instead.',
+  plan: (context) =>
+    context.cluster.api.endpoint === 'node-local'
+      ? install(context, component).flatMap(withReload(context))
+      : [...balancerGate(context), ...withdrawals(context)],
 };
+
+/** Seconds beside those in which a load balancer notices an API server. */
+const PATIENCE = 30;
+
+/** No node is sent to a load balancer of the user's own before that leads to an API server: it would only be missed, minutes later. */
+function balancerGate(context: Context): Desired[] {
+  const observer = observerOf(context);
+  if (observer === undefined || nodesFirst(context)) return [];
+  const url = nodeApiServer(context.cluster);
+  const advice =
+    'the load balancer is to pass TCP on to port 6443 of the control planes, which answer 401 to a health check without a certificate';
+  return [
+    {
+      id: balancerStep(observer),
+      host: observer.name,
+      summary: `wait until the load balancer at ${url} leads to an API server`,
+      action: {
+        kind: 'wait',
+        condition: KUBECTL + sh` --server=${url} get --raw /readyz --request-timeout=5s || { echo ${advice}; exit 1; }`,
+        timeoutSeconds: noticeSeconds(context.cluster) + PATIENCE,
+      },
+      lane: 'reloads',
+      after: [apiStep(observer), ...controlPlanes(context.cluster).map((server) => servesStep(server, kubeApiserver))],
+      onlyIfAny: plannedHosts(context).map((host) => unitStep(host, kubelet)),
+    },
+  ];
+}
+
+/** Nobody would renew its certificate any more. */
+const withdrawals = (context: Context): Desired[] =>
+  plannedHosts(context)
+    .filter((host) => isLoaded(context, host, API_ENDPOINT_UNIT))
+    .map((host) => ({
+      id: stepId(host.name, component.name, 'withdraw'),
+      host: host.name,
+      summary: 'take its own load balancer away',
+      action: { kind: 'script', script: WITHDRAW_ENDPOINT },
+      lane: 'reloads',
+      // Gates ask the API servers with its certificate.
+      after: [readyStep(host), servesStep(host, kubeApiserver)],
+    }));
 
 /** The same, with the list of API servers on every other host that was read: one that was not gets it from the next apply. */
 export const everyApiEndpoint: Phase<Context> = {

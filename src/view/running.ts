@@ -38,10 +38,13 @@ export const RUNNING_PROBE = {
 export interface Running {
   versions: Readonly<Partial<Record<Daemon, string>>>;
   flags: Readonly<Partial<Record<FixedFlag, string>>>;
+  /** The name or address at which its kubelet reaches the API. */
+  endpoint?: string | undefined;
 }
 
 const VERSION = new RegExp(`^runs (${[...DAEMONS, ...COMPANIONS].join('|')}) (\\d+\\.\\d+\\.\\d[0-9A-Za-z.+-]*)$`);
 const FLAG = new RegExp(`^flag (?:${FIXED.join('|')}) (${FIXED_FLAGS.join('|')})=([\\w.:/-]{1,300})$`);
+const ENDPOINT = /^endpoint ([\w.-]{1,253})$/;
 
 /** The inverse of the probe; a line of another form counts as not there. */
 const read = once(({ probes }: HostState): Running => {
@@ -51,7 +54,8 @@ const read = once(({ probes }: HostState): Running => {
       const [, key, value] = form.exec(line) ?? [];
       return key === undefined ? [] : [[key, value!] as [string, string]];
     });
-  return { versions: Object.fromEntries(found(VERSION)), flags: Object.fromEntries(found(FLAG)) };
+  const [endpoint] = lines.flatMap((line) => ENDPOINT.exec(line)?.[1] ?? []);
+  return { versions: Object.fromEntries(found(VERSION)), flags: Object.fromEntries(found(FLAG)), endpoint };
 });
 
 export function runningOn({ states }: Pick<Observed, 'states'>, host: string): Running {

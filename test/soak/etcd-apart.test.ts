@@ -29,7 +29,7 @@ describe('a cluster with three members of etcd on hosts of their own', () => {
 
   test('is backed up by one of them', async () => {
     for (const host of MEMBERS) await lab.on(host, 'systemctl start slipway-backup');
-    expect((await lab.ok('status')).stdout).toMatch(/^Last scheduled backup: \d+ s ago, .* by w-\d$/m);
+    expect((await lab.ok('status')).stdout).toMatch(/^Last scheduled backup: \d+ s ago, .* on w-\d$/m);
   });
 
   test('is upgraded', async () => {

@@ -5,7 +5,7 @@ import type { Context } from '../context/context.ts';
 import type { Installation } from './install.ts';
 import { isLoaded, nodesFirst } from '../rollout/turn.ts';
 import { observerOf } from '../nodes.ts';
-import { addonStep, apiStep, unitStep } from './step-ids.ts';
+import { addonStep, apiStep, balancerStep, unitStep } from './step-ids.ts';
 
 /**
  * Starts units that talk to the API when there is one that lets them, and on a new node also the way to it: what starts before waits out its clients'
@@ -16,7 +16,7 @@ export function startedWithApi(context: Context, installations: readonly Install
   const withApi = observer !== undefined && !nodesFirst(context);
   return installations.map(({ host, component, start, ...rest }) => {
     const after = [
-      ...(withApi ? [apiStep(observer)] : []),
+      ...(withApi ? [apiStep(observer), balancerStep(observer)] : []),
       // Others have their permissions from Kubernetes.
       ...(withApi && component === flanneld ? [addonStep(observer, 'access')] : []),
       ...(isLoaded(context, host, API_ENDPOINT_UNIT) ? [] : [unitStep(host, apiEndpoint)]),

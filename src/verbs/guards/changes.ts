@@ -3,7 +3,7 @@ import { SlipwayError, SlipwayErrors } from '../../base/errors.ts';
 import { several } from '../../base/words.ts';
 import { DATA } from '../../components/etcd.ts';
 import { etcdStore } from '../../components/flanneld.ts';
-import { isControlPlane, isEtcdMember, isNode, leasesInEtcd } from '../../components/topology.ts';
+import { controlPlanes, isControlPlane, isEtcdMember, isNode, leasesInEtcd } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
@@ -16,7 +16,7 @@ import { runningOn, versionsOf, type FixedFlag } from '../../view/running.ts';
  * Refuses what apply must not change on a cluster that runs, all of it at once: its version, what is fixed for its life, and a
  * control plane that would only become a worker, names of nodes and addresses of etcd's members; and what would cut the pod network for a while, unless that was accepted. The running processes are believed, not our records.
  *
- * @throws SlipwayError VERSION_FIXED, FIELD_FIXED, ROLE_CHANGED, NODE_RENAMED, HOST_CLONED, MEMBER_MOVED, BACKEND_SPLIT, OUTAGE_NOT_ACCEPTED (refused).
+ * @throws SlipwayError VERSION_FIXED, FIELD_FIXED, ROLE_CHANGED, NODE_RENAMED, HOST_CLONED, MEMBER_MOVED, ENDPOINT_IN_USE, BACKEND_SPLIT, OUTAGE_NOT_ACCEPTED (refused).
  */
 export const refuseChanges = (context: Context): void => refuse([...versionChanges(context), ...otherChanges(context)]);
 
@@ -24,7 +24,7 @@ export const refuseChanges = (context: Context): void => refuse([...versionChang
 export const refuseOtherChanges = (context: Context): void => refuse(otherChanges(context));
 
 const otherChanges = (context: Context): SlipwayError[] =>
-  [fieldChanges, roleChanges, nameChanges, movedMembers, backendChanges].flatMap((changes) => changes(context));
+  [fieldChanges, roleChanges, nameChanges, movedMembers, endpointChanges, backendChanges].flatMap((changes) => changes(context));
 
 function refuse(errors: readonly SlipwayError[]): void {
   if (errors.length === 0) return;
@@ -186,6 +186,30 @@ function movedMembers(context: Context): SlipwayError[] {
       }),
     ];
   });
+}
+
+/**
+ * API servers get their certificates first, and nodes have their turns after them: without the name that they still ask for, all nodes would be cut off
+ * until then. Only control planes are believed: the way out puts that name into a certificate.
+ */
+function endpointChanges(context: Context): SlipwayError[] {
+  const { endpoint, certSANs } = context.cluster.api;
+  const planes = controlPlanes(context.cluster);
+  const certified = [
+    ...['127.0.0.1', ...certSANs, ...(endpoint === 'node-local' ? [] : [endpoint.host])],
+    ...planes.flatMap(({ name, address, privateAddress }) => [name, address, privateAddress]),
+  ];
+  const used = new Set(planes.flatMap(({ name }) => runningOn(context, name).endpoint ?? []));
+  return [...used]
+    .filter((name) => !certified.includes(name))
+    .map(
+      (name) =>
+        new SlipwayError(`nodes reach the API at ${name}, which would leave the certificates of the API servers before they have changed`, {
+          code: 'ENDPOINT_IN_USE',
+          category: 'refused',
+          hint: `add ${name} to api.certSANs; it may go when slipway apply has come to its end on all nodes`,
+        }),
+    );
 }
 
 /** Nodes ignore the leases of another backend than their own: between those that have changed and those that have not, no packet of a pod passes. */

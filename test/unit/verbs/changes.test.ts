@@ -200,6 +200,16 @@ describe('what a running cluster cannot change', () => {
     ]);
   });
 
+  test('the name that nodes still reach the API at, unless it stays in the certificates', () => {
+    const sent = (spec: string, told = 'cp-1'): string[] =>
+      refusals(running(contextOf(spec), (text, host) => (host === told ? `${text}\nendpoint old.example.com` : text)));
+    for (const spec of ['', '  api: { endpoint: { host: new.example.com } }'])
+      expect(sent(spec)).toEqual([expect.stringMatching(/^ENDPOINT_IN_USE nodes reach the API at old\.example\.com, /)]);
+    expect(sent('  api: { certSANs: [old.example.com] }')).toEqual([]);
+    expect(sent('  api: { endpoint: { host: old.example.com, port: 8443 } }')).toEqual([]);
+    expect(sent('', 'w-1')).toEqual([]);
+  });
+
   test('a line that the host makes up is not believed', () => {
     expect(refusals(running(contextOf(), () => 'runs kube-apiserver 1.2.3;id\nflag kube-apiserver cluster-cidr=$(id)'))).toEqual([]);
   });
