@@ -33,6 +33,14 @@ export function containerdPlace({ containerdBeside }: Pick<Facts, 'containerdBes
 /** ctr of this host, as shell text, for the namespace of Kubernetes and whichever of the places is taken. */
 export const CTR = `${BIN}/ctr --address=$(ls ${quote(beside.socket)} 2>/dev/null || echo ${quote(usual.socket)}) -n k8s.io`;
 
+/** Prints the files of registries that begin as ours do (hosts.toml.hbs). */
+export const MIRRORS_PROBE = {
+  name: 'mirrors',
+  script: `for s_f in ${usual.config}/certs.d/*/hosts.toml ${beside.config}/certs.d/*/hosts.toml; do
+  if [ -f "$s_f" ] && read -r s_l <"$s_f"; then case $s_l in '# Mirrors of '*) echo "$s_f" ;; esac; fi
+done`,
+};
+
 /** Who makes the control groups of pods. The kubelet and the runtime must agree: https://kubernetes.io/docs/setup/production-environment/container-runtimes/#cgroup-drivers */
 export const cgroupDriver = ({ kernelFeatures }: Facts): 'systemd' | 'cgroupfs' => (kernelFeatures.cgroup === 2 ? 'systemd' : 'cgroupfs');
 

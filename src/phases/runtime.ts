@@ -1,6 +1,7 @@
 import { imageReference, keptImage } from '../artifacts/catalogue.ts';
 import { quote, sh } from '../base/quote.ts';
-import { containerd, containerdPlace, CTR } from '../components/containerd.ts';
+import { list } from '../base/words.ts';
+import { containerd, containerdPlace, CTR, MIRRORS_PROBE } from '../components/containerd.ts';
 import { crictl } from '../components/crictl.ts';
 import { dnsCache, DNS_CACHE_FILE } from '../components/dns-cache.ts';
 import { nodeImages } from '../components/declare.ts';
@@ -11,7 +12,7 @@ import { OPT } from '../engine/state.ts';
 import { stepId, waiting, type Desired } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { artefactVersion } from './deliver-artifacts.ts';
-import { install, installOn, stepsOf } from './steps/install.ts';
+import { install, installOn, stepsOf, type Installation } from './steps/install.ts';
 import { rolledOut } from './rollout/index.ts';
 import { deliveryStep, unitStep } from './steps/step-ids.ts';
 
@@ -21,6 +22,7 @@ export const runtime: Phase<Context> = {
   summary: 'Starts containerd, batch by batch where it serves already, and imports the images that every node keeps.',
   plan: (context) => [
     ...install(context, containerd).flatMap(rolledOut(context)),
+    ...install(context, containerd).flatMap((installation) => formerMirrors(context, installation)),
     ...plannedHosts(context)
       .filter(isNode)
       .flatMap((host) => nodeImages(context.cluster).map((name) => importImage(context, host, name))),
@@ -30,6 +32,24 @@ export const runtime: Phase<Context> = {
     ...stepsOf(install(context, crictl)).map((step): Desired => ({ ...step, lane: 'images' })),
   ],
 };
+
+/** A mirror that left the cluster file is trusted no more. What others have written there stays; containerd reads the files at each pull. */
+function formerMirrors(context: Context, { host, inputs }: Installation): Desired[] {
+  const { probes, recorded } = stateOf(context, host);
+  const former = (probes[MIRRORS_PROBE.name] ?? '').split('\n').filter((path) => {
+    const id = stepId(host.name, containerd.name, `file${path}`);
+    return id in recorded && !inputs.some((step) => step.id === id);
+  });
+  if (former.length === 0) return [];
+  return [
+    {
+      id: stepId(host.name, containerd.name, 'former-mirrors'),
+      host: host.name,
+      summary: `take away the mirrors of ${list(former.map((path) => path.split('/').at(-2)!))}`,
+      action: { kind: 'script', script: sh`rm -f ${former}` },
+    },
+  ];
+}
 
 function dnsCacheOn(context: Context, host: Host): Desired[] {
   const wanted = stepsOf(installOn(context, host, dnsCache));

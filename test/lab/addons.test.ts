@@ -138,6 +138,22 @@ describe('addons of the cluster file', () => {
     await lab.kubectl('delete pod before after --now');
   });
 
+  test('a mirror that leaves the cluster file leaves the nodes, and one that somebody else has written there stays', async () => {
+    const without = await readFile(path('cluster.yaml'), 'utf8');
+    const mirrored = (): Promise<string> => lab.on('w-1', 'cd /etc/containerd/certs.d && ls */hosts.toml');
+    await writeFile(
+      path('cluster.yaml'),
+      `${without}  runtime: { registryMirrors: [{ registry: docker.io, endpoints: ['https://mirror.invalid'] }] }\n`,
+    );
+    await lab.ok('apply', '--yes');
+    await lab.on('w-1', 'cp -r /etc/containerd/certs.d/docker.io /etc/containerd/certs.d/quay.io');
+    expect(await mirrored()).toBe('docker.io/hosts.toml\nquay.io/hosts.toml');
+    await writeFile(path('cluster.yaml'), without);
+    await lab.ok('apply', '--yes');
+    expect(await mirrored()).toBe('quay.io/hosts.toml');
+    await unchanged();
+  });
+
   test('metrics-server shows what nodes and pods use, and trusts no kubelet that it does not know', async () => {
     await lab.kubectl('-n kube-system rollout status deployment/metrics-server --timeout=120s');
     const top = await lab.on(

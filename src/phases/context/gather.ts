@@ -21,7 +21,7 @@ import type { State } from '../../pki/state.ts';
 import type { Runner } from '../../remote/runner.ts';
 import { ENDPOINT_PROBE } from '../api-endpoint.ts';
 import type { Context } from './context.ts';
-import { CNI_PLUGINS } from '../../components/containerd.ts';
+import { CNI_PLUGINS, MIRRORS_PROBE } from '../../components/containerd.ts';
 import { ownedRoots } from '../steps/install.ts';
 import { identityFiles, STAGES_PROBE } from './identity.ts';
 import { OBJECTS_PROBE } from '../../view/objects.ts';
@@ -329,6 +329,7 @@ const inspectRequest: InspectRequest = {
     STAGES_PROBE,
     BACKUP_PROBE,
     CERTIFICATES_PROBE,
+    MIRRORS_PROBE,
   ),
   questions: scriptsOf(IMAGES_PROBE, OBJECTS_PROBE, NODES_PROBE, MEMBERS_PROBE, FLANNEL_STORE_PROBE),
 };
