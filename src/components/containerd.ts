@@ -1,4 +1,4 @@
-import { quote } from '../base/quote.ts';
+import { quote, sh } from '../base/quote.ts';
 import type { Facts } from '../facts/facts.ts';
 import type { Component } from './component.ts';
 import { oomScore } from './resources.ts';
@@ -36,7 +36,7 @@ export const CTR = `${BIN}/ctr --address=$(ls ${quote(beside.socket)} 2>/dev/nul
 /** Prints the files of registries that begin as ours do (hosts.toml.hbs). */
 export const MIRRORS_PROBE = {
   name: 'mirrors',
-  script: `for s_f in ${usual.config}/certs.d/*/hosts.toml ${beside.config}/certs.d/*/hosts.toml; do
+  script: sh`for s_f in ${usual.config}/certs.d/*/hosts.toml ${beside.config}/certs.d/*/hosts.toml; do
   if [ -f "$s_f" ] && read -r s_l <"$s_f"; then case $s_l in '# Mirrors of '*) echo "$s_f" ;; esac; fi
 done`,
 };

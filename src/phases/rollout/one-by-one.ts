@@ -209,7 +209,7 @@ function filesOf(context: Context, host: Host, ...wanted: readonly Component[]):
 }
 
 /** What no other cluster has. */
-const CLUSTER = `${KUBECTL} get namespace kube-system -o jsonpath={.metadata.uid} --request-timeout=5s`;
+const CLUSTER = `${KUBECTL} get namespace kube-system -o 'jsonpath={.metadata.uid}' --request-timeout=5s`;
 /** What it was before the change, where the API answered then. */
 const KNOWN = `${KEPT}/cluster`;
 

@@ -50,9 +50,9 @@ const through = (context: Context, ...limit: string[]): Context => ({ ...context
 const removal = remove({ dead: false, force: false, timeout: 300 });
 
 /** Everything that is done before a step begins. */
-function before(steps: readonly Step[], id: StepId): StepId[] {
+function before(steps: readonly Step[], id: string): StepId[] {
   const waits = waitsFor(steps);
-  const found = new Set(waits.get(id));
+  const found = new Set(waits.get(id as StepId));
   for (const each of found) for (const earlier of waits.get(each)!) found.add(earlier);
   return [...found];
 }
@@ -73,6 +73,7 @@ describe('hosts that gain roles', () => {
       ['', ''],
       ['', FLAGS],
       [STORE, STORE],
+      ['', '  api: { endpoint: { host: api.example.com } }'],
     ] as const)
       expect(stuck(stepsOf(apply, changing(laidOut(from, was), laidOut(to, is))))).toEqual([]);
   });
