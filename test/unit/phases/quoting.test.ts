@@ -65,6 +65,7 @@ wait`;
     const ids = concerned('-PWNED-').map(([id]) => id.replaceAll(/\d?-PWNED-/g, 'X'));
     expect([...new Set(ids)].sort()).toEqual([
       'X/addons/anew',
+      'X/api-endpoint/balancer',
       'X/etcd/add-X',
       'X/etcd/promote-X',
       'X/flannel-store/users',
