@@ -22,7 +22,7 @@ const neighbours = {
 type Name = keyof typeof neighbours;
 const names = Object.keys(neighbours) as Name[];
 
-const COMMANDS = ['awk', 'cat', 'grep', 'head', 'ip', 'iptables', 'iptables-restore', 'nft', 'sed', 'sha256sum', 'sort', 'tr'];
+const COMMANDS = ['awk', 'cat', 'grep', 'head', 'ip', 'iptables', 'iptables-restore', 'nft', 'rm', 'sed', 'sha256sum', 'sort', 'tr'];
 
 let directory: string;
 /** A process for each namespace: they end with it. */
@@ -57,7 +57,7 @@ afterAll(async () => {
   for (const holder of Object.values(holders)) holder.kill();
   await rm(directory, { recursive: true, force: true });
 });
-beforeEach(() => inside('node', 'nft flush ruleset'));
+beforeEach(() => inside('node', 'nft flush ruleset; rm -rf "$1/lib"; mkdir "$1/lib"', directory));
 
 async function inside(name: Name | 'node', script: string, ...words: string[]): Promise<string> {
   const { stdout } = await execa('nsenter', ['--net', '--target', String(holders[name]!.pid), 'sh', '-ec', script, 'sh', ...words]);
@@ -73,7 +73,7 @@ async function apply(network: string, { before = 0, mode = '' }: { before?: 0 | 
   await writeFile(join(directory, 'apply'), text);
   await inside(
     'node',
-    `exec unshare --mount sh -ec 'mount -t tmpfs tmpfs /var/lib; mkdir -p /var/lib/slipway/before; echo "$1" >/var/lib/slipway/before/sysctls
+    `exec unshare --mount sh -ec 'mount --bind "$2/lib" /var/lib; mkdir -p /var/lib/slipway/before; echo "$1" >/var/lib/slipway/before/sysctls
 PATH=$2 exec /bin/sh "$2/apply" $3' sh "$@"`,
     before === 0 ? 'net.ipv4.ip_forward=0' : 'vm.panic_on_oom=1',
     directory,
@@ -112,6 +112,17 @@ describe('a host that drops what it does not know', () => {
         expect([from, to, await reaches(from, to)]).toEqual([from, to, true]);
     },
   );
+
+  test('does so again when it is no longer to accept everything, and its policy is its own from then on', async () => {
+    await inside('node', 'iptables -w -P FORWARD DROP');
+    await apply('forwarding: accept', { before: 1 });
+    expect(await reaches('lan', 'office')).toBe(true);
+    await apply('', { before: 1 });
+    expect([await reaches('lan', 'office'), await reaches('pod', 'far')]).toEqual([false, true]);
+    await inside('node', 'iptables -w -P FORWARD ACCEPT');
+    await apply('', { before: 1 });
+    expect(await rules()).toContain('-P FORWARD ACCEPT');
+  });
 });
 
 test('nobody poses as a pod to pods', async () => {
