@@ -4,6 +4,8 @@ import { clientCertificate, kubeconfig } from './kubernetes-client.ts';
 import { BIN, isNode, isRenamed, nodeApiServer, UNITS } from './topology.ts';
 
 const CONFIG = '/etc/kubernetes/kube-proxy';
+/** Has the addresses of all Services in the mode ipvs. */
+const IPVS_LINK = 'kube-ipvs0';
 
 /** What it runs itself; iptables come with forwarding. */
 export function kubeProxyPackages({ network }: Cluster): readonly PackageUse[] {
@@ -19,7 +21,7 @@ export const kubeProxy: Component = {
   rollout: 'batches',
   ownedPaths: [`${UNITS}/kube-proxy.service`],
   leaves: {
-    links: ['kube-ipvs0'],
+    links: [IPVS_LINK],
     chains: ['KUBE'],
     tables: ['kube-proxy'],
     // kubernetes, cmd/kube-proxy/app/conntrack.go and pkg/proxy/ipvs/proxier.go
@@ -55,7 +57,7 @@ export const kubeProxy: Component = {
         name: 'kube-proxy.service',
         path: `${UNITS}/kube-proxy.service`,
         template: 'kube-proxy/kube-proxy.service.hbs',
-        data: { binary: `${BIN}/kube-proxy` },
+        data: { binary: `${BIN}/kube-proxy`, clearsIpvs: cluster.network.proxy.mode === 'iptables', ipvsLink: IPVS_LINK },
         reads: ['authority:kubernetes'],
         flags: [{ name: 'config', value: `${CONFIG}/config.yaml` }],
       },

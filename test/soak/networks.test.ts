@@ -45,7 +45,7 @@ const withKvm = (await accelerator(await image({ release: 'bookworm', vm: true }
 
 withKvm('so does wireguard, where KVM works', () => wholeLife('flannel: { backend: wireguard }', ['--vm']));
 
-test('a worker with ipvs is verified, survives a loss of power, and is given back', async () => {
+test('a worker with ipvs is verified, survives a loss of power, changes to iptables and back, and is given back', async () => {
   const write = await hosts(['--vm', '1']);
   // Nodes need not agree on it.
   await lab.ok('apply', '--yes', '--limit', 'cp-1');
@@ -60,6 +60,14 @@ test('a worker with ipvs is verified, survives a loss of power, and is given bac
   await well(lab);
   expect(await lab.on('w-1', service)).toBe('1');
 
+  const left = `${service}; ls /sys/class/net | grep ipvs || :`;
+  await write('proxy: { mode: iptables }');
+  await lab.ok('apply', '--yes');
+  expect(await lab.on('w-1', left)).toBe('0');
+  await write('proxy: { mode: ipvs }');
+  await lab.ok('apply', '--yes', '--limit', 'w-1');
+  expect(await lab.on('w-1', service)).toBe('1');
+
   await lab.ok('reset', '--confirm', lab.name);
-  expect(await lab.on('w-1', `${service}; ls /sys/class/net | grep ipvs || :`)).toBe('0');
+  expect(await lab.on('w-1', left)).toBe('0');
 });
