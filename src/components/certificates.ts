@@ -2,7 +2,7 @@ import { sh } from '../base/quote.ts';
 import type { Component } from './component.ts';
 import { MEMBER_PKI } from './etcd.ts';
 import { startTimer } from './timer.ts';
-import { isControlPlane, KUBECTL, PKI, UNITS } from './topology.ts';
+import { isControlPlane, isServer, KUBECTL, PKI, UNITS } from './topology.ts';
 
 const DIRECTORY = '/etc/slipway/certificates';
 const SCRIPT = `${DIRECTORY}/look`;
@@ -32,8 +32,8 @@ export const LOOK = sh`systemctl start ${SERVICE}`;
 
 export const certificates: Component = {
   name: 'certificates',
-  summary: 'A timer that warns long before certificates of a control plane end.',
-  runsOn: isControlPlane,
+  summary: 'A timer that warns long before certificates of a control plane or a member of etcd end.',
+  runsOn: isServer,
   ownedPaths: [
     DIRECTORY,
     `${UNITS}/${SERVICE}`,
@@ -55,7 +55,7 @@ export const certificates: Component = {
             kubectl: KUBECTL,
             metrics: METRICS.join(' '),
             metricsFile: METRICS_FILE,
-            node: host.name,
+            node: isControlPlane(host) ? host.name : undefined,
           },
         },
         mode: '0755',

@@ -13,7 +13,7 @@ const done = { probe: CERTIFICATES_PROBE.name, lines: ['timer active'] };
 export const certificateWarnings: Phase<Context> = {
   id: 'certificate-warnings',
   title: 'Warnings of certificates',
-  summary: 'Starts the timer that warns long before certificates of a control plane end.',
+  summary: 'Starts the timer that warns long before certificates of a control plane or a member of etcd end.',
   plan: (context) =>
     plannedHosts(context).flatMap((host): Desired[] => {
       const [installation] = installOn(context, host, component);

@@ -26,9 +26,15 @@ describe('a cluster with etcd on a host of its own', () => {
   });
 
   test('is installed, etcd first, and its members are verified', async () => {
-    await lab.ok('apply', '--yes', '--limit', 'w-1');
+    expect((await lab.ok('apply', '--yes', '--limit', 'w-1')).stderr).not.toContain('kubectl get nodes');
     expect((await lab.ok('apply', '--yes')).stderr).toMatch(/^ok +Every etcd member is well.*: 1 member,/m);
     await lab.kubectl('create configmap kept --from-literal=n=1');
+  });
+
+  test('tells node_exporter when the certificates of that host end', async () => {
+    const metrics = '/var/lib/node_exporter';
+    const look = `mkdir -p ${metrics}/textfile_collector && systemctl start slipway-certificates && cat ${metrics}/*/*.prom && rm -r ${metrics}`;
+    expect(await lab.on('w-1', look)).toMatch(/^slipway_certificate_end_seconds\{path=".*peer.crt"\} \d+$/m);
   });
 
   test('keeps its API and its objects when that host is replaced by another one, and gives it back as it was found', async () => {

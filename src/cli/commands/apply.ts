@@ -16,10 +16,15 @@ export const apply: Handler = async ({ args, options: given }, io) => {
     const finish = await applyTo(session, { ...options, saved, accepted, confirm: confirmPlan(session, { options, io }) });
     const { file, limit } = options;
     const also = file === 'cluster.yaml' ? '' : ` -f ${file}`;
+    // A part of the hosts need not have an API.
+    const use =
+      limit.length > 0
+        ? ''
+        : ` Use it:\n  slipway kubeconfig${also} --out kubeconfig\n  export KUBECONFIG=$PWD/kubeconfig\n  kubectl get nodes`;
     return ending(session, { finish, options, io }, (took) =>
       finish.kind === 'unchanged'
         ? `Nothing to change: ${limit.length === 0 ? 'the cluster' : limit.join(', ')} is as the file says (${took}).`
-        : `Done in ${took}. Use it:\n  slipway kubeconfig${also} --out kubeconfig\n  export KUBECONFIG=$PWD/kubeconfig\n  kubectl get nodes\nReport: ${reportPathOf(session.cluster.name, io)}`,
+        : `Done in ${took}.${use}\nReport: ${reportPathOf(session.cluster.name, io)}`,
     );
   });
 };

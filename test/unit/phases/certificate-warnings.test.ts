@@ -54,7 +54,7 @@ describe('what it runs', () => {
     const kubectl = join(directory, 'kubectl');
     await writeFile(kubectl, `#!/bin/sh\ncase $1 in get) printf '%s' '${was}' ;; patch) printf '%s' "$7" >${patch} ;; esac\n`);
     await chmod(kubectl, 0o755);
-    const { files } = certificates.declare({ host: { name: 'cp-1' } } as never);
+    const { files } = certificates.declare({ host: { name: 'cp-1', roles: ['control-plane'] } } as never);
     const [script] = files!.flatMap(({ from }) => ('template' in from && from.template.endsWith('look.sh.hbs') ? [from] : []));
     const data = { ...script!.data, kubectl, certificates: `${directory}/pki/*.crt`, metrics: `${directory}/metrics ${directory}/none` };
     await execa('sh', ['-c', contextOf().render(script!.template, data)]);
