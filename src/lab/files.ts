@@ -31,6 +31,11 @@ export async function writeFiles(record: LabRecord): Promise<Record<string, stri
   return copyFiles(record, ssh, names);
 }
 
+/** Writes those again that somebody has deleted, as they were when the hosts were made. */
+export async function restoreFiles({ name: lab, directory }: LabRecord): Promise<void> {
+  for (const name of names) await cp(join(labRoot(lab), 'ssh', name), join(directory, name), { force: false });
+}
+
 /** Copies files and directories into the lab's directory. The record says so before a file is there; directories are not the lab's to remove. */
 export async function copyFiles(record: LabRecord, from: string, files: readonly string[]): Promise<Record<string, string>> {
   const written: Record<string, string> = {};

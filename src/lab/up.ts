@@ -5,7 +5,7 @@ import { run } from './command.ts';
 import { makeDisk } from './disk.ts';
 import type { DiskOptions } from './disk.ts';
 import { remove } from './down.ts';
-import { copyFiles, refuseForeignFiles, writeFiles } from './files.ts';
+import { copyFiles, refuseForeignFiles, restoreFiles, writeFiles } from './files.ts';
 import { isDirectory } from './fs.ts';
 import { diskFrom, keysFrom, recordFrom, refuseTwins, requireLayers } from './from-snapshot.ts';
 import { switchOn, waitForLogin } from './host.ts';
@@ -58,7 +58,7 @@ export interface Lab {
 }
 
 /**
- * Makes a lab, or switches on what is off of one that exists. Returns when the user can log in to every host.
+ * Makes a lab, or switches on what is off of one that exists and writes its missing files again. Returns when the user can log in to every host.
  * What a killed `up` left of this lab is removed first. Errors: LAB_EXISTS when it exists with other hosts, LAB_FILE_EXISTS rather than
  * overwrite a file that is not the lab's, LAB_BUSY, LAB_NAME, LAB_SIZE, LAB_RELEASE, LAB_USER, LAB_NOT_ROOT, LAB_NOT_LINUX, LAB_PREREQUISITES, LAB_NO_MIRROR,
  * LAB_NO_NETWORK, LAB_IMAGE_FAILED, LAB_HOST_SILENT, LAB_COMMAND_FAILED; from a snapshot LAB_SNAPSHOT_UNKNOWN, LAB_SNAPSHOT_IN_USE, LAB_SNAPSHOT_BROKEN.
@@ -194,6 +194,7 @@ async function again(record: LabRecord, options: LabUpOptions): Promise<LabRecor
   await networkUp(record);
   for (const host of record.hosts) await switchOn(record, host);
   await answer(record, options.onProgress ?? (() => undefined));
+  await restoreFiles(record);
   return record;
 }
 

@@ -168,6 +168,18 @@ describe('a lab of two hosts', () => {
     await expect(lab.labUp({ name, hosts: 3, directory })).rejects.toMatchObject({ code: 'LAB_EXISTS' });
   });
 
+  test('writes its files again when their directory is gone, and leaves one alone that was changed', async () => {
+    const text = await readFile(made.clusterFile, 'utf8');
+    await rm(directory, { recursive: true });
+    await lab.labUp({ name });
+    expect(await readFile(made.clusterFile, 'utf8')).toBe(text);
+    expect((await ssh(made, 'w-1', 'hostname')).stdout).toBe('w-1');
+    await writeFile(made.clusterFile, '# mine');
+    await lab.labUp({ name });
+    expect(await readFile(made.clusterFile, 'utf8')).toBe('# mine');
+    await writeFile(made.clusterFile, text);
+  });
+
   test('goes without a trace, even with a host paused and another off, and going twice is no error', async () => {
     expect(await traces(name, { number: numberOf(made), directory })).not.toEqual([]);
     await lab.pause({ name, host: 'cp-1' });
