@@ -8,6 +8,7 @@ import type { Cluster, Host } from '../config/cluster.ts';
 import type { Facts } from '../facts/facts.ts';
 import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
 import { registeredNodes } from '../view/nodes.ts';
+import { runningOn, type Running } from '../view/running.ts';
 import { identityProblem } from './guards/identity.ts';
 import type { OpenCluster } from './open/cluster.ts';
 
@@ -16,9 +17,15 @@ const COMING_UP = 90;
 /** Seconds for a cluster that is said to run. */
 const PATIENCE = 10;
 
-/** Seconds that checks wait on hosts to which nothing was done: longer while one of them may still be coming up. */
-export const patienceWith = (hosts: readonly Pick<Facts, 'uptime'>[]): number =>
-  Math.max(PATIENCE, ...hosts.map(({ uptime = COMING_UP }) => Math.ceil(COMING_UP - uptime)));
+/**
+ * Seconds that checks wait on hosts to which nothing was done: longer while one of them may still be coming up, or while all API servers are new. Clients
+ * that found none pause for up to a minute before they ask again (client-go, tools/cache/reflector.go).
+ */
+export function patienceWith(hosts: readonly (Pick<Facts, 'uptime'> & Pick<Running, 'apiAge'>)[]): number {
+  const servers = hosts.flatMap(({ apiAge }) => apiAge ?? []);
+  const ages = [...hosts.flatMap(({ uptime }) => uptime ?? []), ...(servers.length === 0 ? [] : [Math.max(...servers)])];
+  return Math.max(PATIENCE, ...ages.map((age) => Math.ceil(COMING_UP - age)));
+}
 
 /** Checks that the cluster really works, as far as its hosts can be read. Throws only when it was interrupted. */
 export async function verify(open: OpenCluster, { deep }: { deep: boolean }): Promise<VerifyReport> {
@@ -124,7 +131,9 @@ function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, 
       .map(({ name }) => name),
     statesAreCurrent: current,
     identityProblem: problem,
-    patience: current ? patienceWith(Object.values(facts)) : COMING_UP,
+    patience: current
+      ? patienceWith(hosts.map(({ name }) => ({ uptime: facts[name]!.uptime, apiAge: runningOn(context, name).apiAge })))
+      : COMING_UP,
   };
 }
 

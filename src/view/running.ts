@@ -40,11 +40,14 @@ export interface Running {
   flags: Readonly<Partial<Record<FixedFlag, string>>>;
   /** The name or address at which its kubelet reaches the API. */
   endpoint?: string | undefined;
+  /** Seconds since its API server was started; undefined: none runs. */
+  apiAge?: number | undefined;
 }
 
 const VERSION = new RegExp(`^runs (${[...DAEMONS, ...COMPANIONS].join('|')}) (\\d+\\.\\d+\\.\\d[0-9A-Za-z.+-]*)$`);
 const FLAG = new RegExp(`^flag (?:${FIXED.join('|')}) (${FIXED_FLAGS.join('|')})=([\\w.:/-]{1,300})$`);
 const ENDPOINT = /^endpoint ([\w.-]{1,253})$/;
+const API_AGE = /^api-age (\d{1,10})$/;
 
 /** The inverse of the probe; a line of another form counts as not there. */
 const read = once(({ probes }: HostState): Running => {
@@ -55,7 +58,8 @@ const read = once(({ probes }: HostState): Running => {
       return key === undefined ? [] : [[key, value!] as [string, string]];
     });
   const [endpoint] = lines.flatMap((line) => ENDPOINT.exec(line)?.[1] ?? []);
-  return { versions: Object.fromEntries(found(VERSION)), flags: Object.fromEntries(found(FLAG)), endpoint };
+  const [apiAge] = lines.flatMap((line) => API_AGE.exec(line)?.[1] ?? []).map(Number);
+  return { versions: Object.fromEntries(found(VERSION)), flags: Object.fromEntries(found(FLAG)), endpoint, apiAge };
 });
 
 export function runningOn({ states }: Pick<Observed, 'states'>, host: string): Running {

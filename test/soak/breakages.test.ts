@@ -20,3 +20,10 @@ test('verify waits for a CoreDNS that hears nothing of the API for most of a min
   await lab.everywhere(`iptables -w -I ${rule} && systemd-run --on-active=50 --timer-property=AccuracySec=1s iptables -w -D ${rule}`);
   expect((await verify(lab)).failed).toEqual({});
 });
+
+test('verify waits for a kube-proxy that is late after the API was away', async () => {
+  await lab.on('cp-1', 'systemctl restart kube-apiserver');
+  const signal = (name: string): string => `systemctl kill --signal=${name} kube-proxy`;
+  await lab.on('w-1', `${signal('STOP')} && systemd-run --on-active=50 --timer-property=AccuracySec=1s ${signal('CONT')}`);
+  expect((await verify(lab)).failed).toEqual({});
+});

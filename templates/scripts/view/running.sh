@@ -1,6 +1,6 @@
 # Prints `runs DAEMON VERSION` for what of DAEMONS runs on the host, or is there to be started, and `flag DAEMON NAME=VALUE` of FLAGS (with | between them) as it was
 # started with. A process says it of itself: /proc has its program and its command line, whatever files were changed since. BIN has our programs.
-# Prints `endpoint HOST` for where the kubelet is sent to reach the API.
+# Prints `endpoint HOST` for where the kubelet is sent to reach the API, and `api-age SECONDS` for how long its API server runs.
 #
 # What runs is asked about together: a process for each daemon and question took longer than everything else that a host is asked.
 
@@ -16,6 +16,8 @@ while IFS='=' read -r s_key s_value; do
   s_version="s#.*/$s_id/\([0-9][0-9A-Za-z.+-]*\)/$s_id.*#runs $s_id \1#p"
   if [ "$s_pid" != 0 ]; then
     s_programs="$s_programs /proc/$s_pid/exe" s_lines="$s_lines /proc/$s_pid/cmdline"
+    # The 22nd word is its start, in hundredths of a second since the boot: proc_pid_stat(5).
+    [ "$s_id" != kube-apiserver ] || awk 'NR == 1 { up = $1 } NR == 2 { printf "api-age %d\n", up - $22 / 100 }' /proc/uptime "/proc/$s_pid/stat"
     s_told="$s_told
 \#^/proc/$s_pid/exe #$s_version
 s#^/proc/$s_pid/cmdline:--#flag $s_id #p"
