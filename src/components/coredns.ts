@@ -1,4 +1,5 @@
 import { imageReference } from '../artifacts/catalogue.ts';
+import { sha256Of } from '../base/digest.ts';
 import type { Cluster, CorednsOptions, Taint } from '../config/cluster.ts';
 import type { Component } from './component.ts';
 import { CONTROL_PLANE_TAINT, dnsServiceAddress, isControlPlane, isNode, nodeTaints } from './topology.ts';
@@ -20,6 +21,12 @@ export const coredns: Component = {
     const anyHears = deaf.length < known.length;
     const avoided = anyHears ? deaf : [];
     const able = nodes.filter((node) => !avoided.includes(node) && nodeTaints(node).every(isTolerated));
+    const configuration = {
+      clusterDomain: cluster.network.clusterDomain,
+      corefile,
+      stubDomains: Object.entries(stubDomains).map(([domain, servers]) => ({ domain, servers: servers.join(' ') })),
+      upstream: forwarders.length > 0 ? forwarders.join(' ') : anyHears ? '/etc/resolv.conf' : '',
+    };
     return {
       manifests: [
         {
@@ -29,12 +36,12 @@ export const coredns: Component = {
           template: 'coredns/coredns.yaml.hbs',
           data: {
             image: imageReference('image-coredns', versions.coredns),
-            clusterDomain: cluster.network.clusterDomain,
             clusterIp: dnsServiceAddress(cluster),
-            corefile,
-            stubDomains: Object.entries(stubDomains).map(([domain, servers]) => ({ domain, servers: servers.join(' ') })),
-            upstream: forwarders.length > 0 ? forwarders.join(' ') : anyHears ? '/etc/resolv.conf' : '',
+            ...configuration,
+            configurationDigest: sha256Of(JSON.stringify(configuration)).slice(0, 16),
             replicas,
+            // One pod serves until its successor does.
+            maxUnavailable: replicas > 1 ? 1 : 0,
             avoided: avoided.map(({ name }) => name),
             apart: replicas > 1 && replicas <= able.length,
           },

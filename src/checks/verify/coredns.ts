@@ -4,11 +4,20 @@ import { readAnswer } from '../../view/answer.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { asked } from './health.ts';
 import { settled } from './settled.ts';
-import { CONTAINER_STATE, failing, notTried, verdict, warning, type VerifyCheck, type VerifyContext } from './verify.ts';
+import {
+  CONTAINER_STATE,
+  failing,
+  notTried,
+  verdict,
+  warning,
+  type VerifyCheck,
+  type VerifyContext,
+  type VerifyFinding,
+} from './verify.ts';
 
 const deploymentSchema = z.object({
-  spec: z.object({ replicas: z.number().optional() }),
-  status: z.object({ availableReplicas: z.number().optional() }),
+  spec: z.object({ replicas: z.number().default(1) }),
+  status: z.object({ replicas: z.number().default(0), updatedReplicas: z.number().default(0), availableReplicas: z.number().default(0) }),
 });
 
 /** What is waited for. The condition Available allows for one pod that is missing, which of one is all. */
@@ -18,6 +27,7 @@ const ANY_POD = "wait '--for=jsonpath={.status.availableReplicas}'";
 const LOOK = `${KUBECTL} get --raw /apis/apps/v1/namespaces/kube-system/deployments/coredns --request-timeout=10s
 echo; echo '@pods'
 ${KUBECTL} -n kube-system get pods -l k8s-app=kube-dns --request-timeout=10s -o go-template='{{range .items}}{{.metadata.name}} on {{with .spec.nodeName}}{{.}}{{else}}no node{{end}}: {{.status.phase}}{{range .status.conditions}}{{if and (eq .type "PodScheduled") (eq .status "False")}} {{.message}}{{end}}{{end}}{{range .status.containerStatuses}}{{if not .ready}} not ready{{end}}${CONTAINER_STATE}{{end}}{{"\\n"}}{{end}}'`;
+const CRASHES = / not ready (CrashLoopBackOff|Error)/;
 /** The API leaves out what is 0. */
 const NONE_AVAILABLE = `case $s_seen in *'"availableReplicas"'*) false ;; *'"unavailableReplicas"'*) ;; *) false ;; esac`;
 
@@ -44,17 +54,23 @@ export const coredns: VerifyCheck = {
         message: '',
       });
     const { spec, status } = readAnswer(host.name, answer.split('\n')[0]!, deploymentSchema);
-    const [wanted, available] = [spec.replicas ?? 1, status.availableReplicas ?? 0];
     const evidence = answer.slice(answer.indexOf('@pods\n') + 6).trim();
-    const what = `${available} of ${wanted} pods of the Deployment coredns are available`;
-    const findings =
-      wanted === 0
-        ? [failing([], 'the Deployment coredns is scaled to 0', { hint: 'kubectl -n kube-system scale deployment coredns --replicas=2' })]
-        : available === 0
-          ? [failing([], what, { evidence, hint: 'kubectl -n kube-system logs -l k8s-app=kube-dns tells more' })]
-          : available < wanted
-            ? [warning([], what, { evidence })]
-            : [];
-    return verdict(findings, { message: `${available} of ${wanted} pods`, data: { wanted, available } });
+    const data = { wanted: spec.replicas, available: status.availableReplicas };
+    return verdict(findingsOf({ spec, status }, evidence), { message: `${data.available} of ${data.wanted} pods`, data });
   },
 };
+
+/** `evidence` has a line for each pod. */
+function findingsOf({ spec: { replicas: wanted }, status }: z.infer<typeof deploymentSchema>, evidence: string): VerifyFinding[] {
+  const { replicas, updatedReplicas, availableReplicas: available } = status;
+  const what = `${available} of ${wanted} pods of the Deployment coredns are available`;
+  const more = { evidence, hint: 'kubectl -n kube-system logs -l k8s-app=kube-dns tells more' };
+  if (wanted === 0)
+    return [failing([], 'the Deployment coredns is scaled to 0', { hint: 'kubectl -n kube-system scale deployment coredns --replicas=2' })];
+  if (available === 0) return [failing([], what, more)];
+  if (updatedReplicas < replicas)
+    return CRASHES.test(evidence)
+      ? [failing([], 'the new pods of the Deployment coredns end at once, as with a mistake in the Corefile; former ones answer', more)]
+      : [warning([], 'the new pods of the Deployment coredns have not yet replaced the former ones', more)];
+  return available < wanted ? [warning([], what, { evidence })] : [];
+}

@@ -23,6 +23,7 @@ describe('CoreDNS', () => {
     data: { Corefile: string };
     spec: {
       replicas: number;
+      strategy: { rollingUpdate: { maxUnavailable: number } };
       template: { spec: { affinity?: { nodeAffinity?: object }; topologySpreadConstraints: { whenUnsatisfiable: string }[] } };
     };
   }
@@ -41,10 +42,19 @@ describe('CoreDNS', () => {
     );
     const objects = parseAllDocuments(whole.render(manifest!.template, manifest!.data)).map((document) => document.toJS() as Rendered);
     const of = (kind: string): Rendered => objects.find((object) => object.kind === kind)!;
-    const { replicas, template } = of('Deployment').spec;
+    const { replicas, strategy, template } = of('Deployment').spec;
     const { affinity = {}, topologySpreadConstraints } = template.spec;
     const spread = topologySpreadConstraints[0]!.whenUnsatisfiable;
-    return { corefile: of('ConfigMap').data.Corefile, replicas, affinity, spread, budget: of('PodDisruptionBudget').spec };
+    const budget = of('PodDisruptionBudget').spec;
+    return {
+      corefile: of('ConfigMap').data.Corefile,
+      replicas,
+      affinity,
+      spread,
+      budget,
+      pod: JSON.stringify(template),
+      ...strategy.rollingUpdate,
+    };
   }
 
   test('has its pods on different nodes wherever there are as many, and one may always be taken away', () => {
@@ -68,6 +78,15 @@ describe('CoreDNS', () => {
     expect(JSON.stringify(mixed.affinity.nodeAffinity)).toContain('[{"key":"metadata.name","operator":"NotIn","values":["w-2"]}]');
     const none = rendered('', { deaf: ['cp-1', 'w-1', 'w-2'] });
     expect([none.corefile.includes('forward'), none.affinity.nodeAffinity]).toEqual([false, undefined]);
+  });
+
+  test('gets new pods with every other Corefile and only then, and its only pod goes when another one serves', () => {
+    const podWith = (options: string): string => rendered(`  addons: { coredns: { ${options} } }`).pod;
+    const own = (plugin: string): string => `corefile: ${JSON.stringify(`.:1053 {\n  health\n  ready\n  ${plugin}\n}\n`)}`;
+    const others = ['', 'forwarders: [192.0.2.53]', 'stubDomains: { a.test: [192.0.2.53] }', own('log'), own('errors')];
+    expect(new Set(others.map(podWith)).size).toBe(others.length);
+    expect(podWith('replicas: 3')).toBe(podWith(''));
+    expect([rendered().maxUnavailable, rendered('', { only: ['cp-1'] }).maxUnavailable]).toEqual([1, 0]);
   });
 
   test('takes stub domains, forwarders, or a whole Corefile', () => {

@@ -542,6 +542,17 @@ describe('kubectl logs and exec', () => {
   });
 });
 
+test.each([
+  [{ replicas: 2, updatedReplicas: 2, availableReplicas: 2 }, '', 'pass', '2 of 2 pods'],
+  [{ replicas: 2, updatedReplicas: 2, availableReplicas: 1 }, ' not ready CrashLoopBackOff', 'warn', '1 of 2 pods of'],
+  [{ replicas: 2, updatedReplicas: 2 }, ' not ready Error', 'fail', '0 of 2 pods of'],
+  [{ replicas: 3, updatedReplicas: 1, availableReplicas: 2 }, ' not ready ContainerCreating', 'warn', 'have not yet replaced'],
+  [{ replicas: 3, updatedReplicas: 2, availableReplicas: 1 }, ' not ready CrashLoopBackOff', 'fail', 'a mistake in the Corefile'],
+])('CoreDNS with %j and a pod "Running%s": %s', (status, state, ok, words) => {
+  const said = `${JSON.stringify({ spec: { replicas: 2 }, status })}\n@pods\ncoredns-1 on w-1: Running${state}`;
+  expect(ask('coredns', { printed: { 'cp-1': said } })).toMatchObject({ ok, message: expect.stringContaining(words) });
+});
+
 describe('the API', () => {
   test('names what is not ready in it', () => {
     const said =
