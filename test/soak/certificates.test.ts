@@ -1,16 +1,17 @@
 import { readFileSync } from 'node:fs';
-import { mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
+import { appendFile, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { ETCDCTL } from '../../src/components/etcd.ts';
 import { KUBELET_IDENTITY } from '../../src/components/kubelet.ts';
-import { PKI } from '../../src/components/topology.ts';
+import { KUBECTL, PKI } from '../../src/components/topology.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { parseInventory } from '../../src/pki/inventory.ts';
 import { isSecret, stageOf, type Rotatable, type Stage } from '../../src/pki/rotation.ts';
 import { installClient, MODES, startClients } from '../helpers/api-client.ts';
 import { killedAt } from '../helpers/apply.ts';
 import { company } from '../helpers/company.ts';
+import { installedLab } from '../helpers/installed-lab.ts';
 import { slipwayIn, testLab, type TestLab } from '../helpers/lab.ts';
 
 const hosts = ['cp-1', 'cp-2', 'cp-3', 'w-1'];
@@ -162,6 +163,30 @@ describe('authorities and keys', () => {
     expect(await missed(['certs', 'rotate-ca', 'etcd'])).toEqual([]);
     expect((await lab.ok('certs', 'status')).stdout).toContain('authority etcd (Acme etcd, signs elsewhere)');
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
+    await lab.ok('verify');
+  });
+});
+
+describe('metrics-server, which reads once whom to believe,', () => {
+  /** Waits until it has something of w-1 that is newer than the call; else prints its log. */
+  const ASKS_AGAIN = `begun=$(date +%s)
+until taken=$(${KUBECTL} get nodemetrics w-1 -o jsonpath='{.timestamp}') && [ "$(date -d "$taken" +%s)" -gt "$begun" ]; do
+  [ "$(date +%s)" -lt $((begun + 90)) ] || exec ${KUBECTL} -n kube-system logs -l k8s-app=metrics-server --tail=3
+  sleep 1
+done`;
+  let lab: TestLab;
+  beforeAll(async () => {
+    lab = await installedLab('pair');
+    await appendFile(join(lab.directory, 'cluster.yaml'), '  addons: { metricsServer: true }\n');
+    await lab.ok('apply', '--yes');
+  });
+  afterAll(() => lab.down());
+
+  test.each(['first', 'second'])('reaches kubelets after the %s rotation of the authorities', async () => {
+    await lab.ok('certs', 'rotate-ca', '--yes');
+    // It would go on with the connection that it has.
+    await lab.on('w-1', 'systemctl restart kubelet');
+    expect(await lab.on('cp-1', ASKS_AGAIN)).toBe('');
     await lab.ok('verify');
   });
 });
