@@ -11,28 +11,26 @@ import { countsOf, failuresOf, onHosts, readArguments, suitesOf, table, verdict 
 
 const { levels, changed, jestArguments } = readArguments(process.argv.slice(2));
 
-// Hosts share the machine's cores, so their tests take turns. What a failed test has left running must not keep the run from its end.
-const takingTurns = ['--runInBand', '--forceExit', '--testTimeout'];
-/** Milliseconds for one test: an install on a slow machine takes minutes, and one that hangs must leave time for the others. */
-const [patient, endless] = [10 * 60_000, 60 * 60_000].map(String);
-/** Jest keeps one processor free, which is half of two. Integration tests look at the ports of this machine, and would see each other's. */
+/** What a failed test has left running must not keep the run from its end, and one that hangs must leave time for the others. */
+const atMost = (minutes) => ['--forceExit', '--testTimeout', String(minutes * 60_000)];
+/**
+ * Jest keeps one processor free, which is half of two. Integration tests look at the ports of this machine, and would see each other's. A suite on hosts
+ * leaves a third of two processors unused while it waits for leases and time limits, which a second one takes; soak has virtual machines, which leave nothing.
+ */
 const paces = {
   unit: ['--maxWorkers', '100%'],
   integration: ['--runInBand'],
-  lab: [...takingTurns, patient],
-  soak: [...takingTurns, endless],
+  lab: ['--maxWorkers', '2', ...atMost(20)],
+  soak: ['--runInBand', ...atMost(60)],
 };
 
 const modestly = ['nice', '-n', '19'];
 /** With nothing but the time that even modest ones leave: chrt(1). */
 const idly = ['chrt', '--idle', '0'];
-/** Hosts are groups of their own, against which only the niceness of a whole session counts (sched(7), autogroup). */
-const withLeftovers = ['setsid', '--wait', 'sh', '-c', 'echo 19 >/proc/self/autogroup; exec nice -n 19 "$@"', 'sh'];
 
 const counts = [];
 const suites = [];
 const failures = [];
-const over = new AbortController();
 try {
   await setUp();
   // Integration tests mostly wait: unit tests, and what hosts are to have, take the time that they leave.
@@ -40,8 +38,6 @@ try {
   const ready = there.length === 0 ? undefined : prepareHosts();
   counts.push(...(await Promise.all(here.map((level) => runLevel(level, concerned(level))))));
   await ready;
-  // The last suites would build what they need themselves. A part of the tests may not need it.
-  if (levels.includes('lab') && changed === undefined && jestArguments.length === 0) buildAside();
   for (const level of there) counts.push(await runLevel(level, concerned(level)));
 } catch (error) {
   console.error(`Set-up failed: ${error.message}`);
@@ -50,7 +46,6 @@ try {
   if (error.hint) console.error(error.hint);
   counts.push({ passed: 0, failed: 1, skipped: 0 });
 }
-over.abort();
 if (suites.length > 0) console.log(`${table(suites)}\nThe run took ${(performance.now() / 60_000).toFixed(1)} minutes.`);
 for (const failure of failures) console.log(failure);
 const { line, exitCode } = verdict(counts);
@@ -67,7 +62,9 @@ async function setUp() {
 
 /** Rejects when it fails, but not before somebody waits for it. */
 function prepareHosts() {
-  const ready = step('what hosts are to have', () => node([join(root, 'test/hosts.mjs')], { way: idly, stdout: 'inherit' })).then(
+  // A part of the tests may not need everything, and builds what it does.
+  const words = [join(root, 'test/hosts.mjs'), ...(changed === undefined && jestArguments.length === 0 ? ['all'] : [])];
+  const ready = step('what hosts are to have', () => node(words, { way: idly, stdout: 'inherit' })).then(
     (exitCode) => {
       if (exitCode !== 0) throw new Error('what hosts are to have could not be made: see above');
     },
@@ -76,18 +73,13 @@ function prepareHosts() {
   return ready;
 }
 
-/** Builds what late suites need with what the hosts leave of the processors. Whoever needs it before waits, or builds what is missing. */
-function buildAside() {
-  node([join(root, 'test/hosts.mjs'), 'later'], { way: withLeftovers, signal: over.signal }).catch(() => {});
-}
-
-/** Runs Node.js. Returns its exit code; undefined: it was ended, with all it has started, by the signal or because the run's time is up. */
-async function node(words, { way = [], stdout = 'ignore', env = {}, signal } = {}) {
+/** Runs Node.js. Returns its exit code; undefined: it was ended, with all it has started, because the run's time is up. */
+async function node(words, { way = [], stdout = 'ignore', env = {} } = {}) {
   const { $ } = await import('zx');
   const limit = Number(process.env.SLIPWAY_TEST_MINUTES ?? 0) * 60_000;
   // Milliseconds; even a run that is late says so by one that was ended.
   const timeout = limit === 0 ? undefined : Math.max(1, limit - performance.now());
-  const run = $({ cwd: root, env: { ...process.env, ...env }, stdio: ['inherit', stdout, 'inherit'], nothrow: true, timeout, signal });
+  const run = $({ cwd: root, env: { ...process.env, ...env }, stdio: ['inherit', stdout, 'inherit'], nothrow: true, timeout });
   const { exitCode } = await run`${way} ${process.execPath} ${words}`;
   return exitCode ?? undefined;
 }

@@ -1,28 +1,28 @@
-// What `npm test` runs on hosts, in this order: nothing of it is drawn by chance. Suites that start from the same installed state stand together, and
-// those that want metrics-server and the version before are last.
+// What `npm test` runs on hosts: nothing of it is drawn by chance. Two suites run at a time, and are begun in this order: the largest cluster beside suites
+// that have none, short ones last, and those that start from the same installed state apart, since one would wait for the other.
 export const labSuites = [
-  'lab',
-  'executable',
+  'join-remove',
   'bare-hosts',
-  'install',
-  'reset',
-  'identity',
+  'lab',
   'wizard',
-  'restore',
+  'executable',
   'interruption',
   'network-faults',
+  'identity',
+  'upgrade',
   'drift',
+  'install',
+  'restore',
   'verify',
-  'join-remove',
+  'firewalls',
+  'addons',
   'etcd-apart',
+  'reset',
+  'offline',
+  'mixed',
   'full-disk',
   'broken-unit',
-  'firewalls',
   'flags',
-  'mixed',
-  'offline',
-  'addons',
-  'upgrade',
 ];
 
 /** Changes here show in no cluster. */

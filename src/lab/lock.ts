@@ -15,11 +15,10 @@ const busy = 75;
 
 /** Does `work` under an exclusive flock on `file`, which is removed afterwards. A killed run holds nothing. */
 export async function withLock<T>(file: string, options: LockOptions, work: () => Promise<T>): Promise<T> {
-  const release = await acquire(file, options);
+  const release = await takeLock(file, options);
   try {
     return await work();
   } finally {
-    await rm(file, { force: true });
     await release();
   }
 }
@@ -33,7 +32,8 @@ export async function unlessBusy(file: string, work: () => Promise<void>): Promi
   }
 }
 
-async function acquire(file: string, options: LockOptions): Promise<() => Promise<void>> {
+/** The same lock for work that is no one function; resolves with what releases it. */
+export async function takeLock(file: string, options: LockOptions): Promise<() => Promise<void>> {
   for (let tries = 0; tries < 100; tries += 1) {
     await mkdir(dirname(file), { recursive: true });
     const lock = await hold(file, options.wait);
@@ -73,6 +73,7 @@ async function hold(file: string, wait: boolean): Promise<'busy' | 'stale' | (()
   });
   if (!held) return (await child).exitCode === busy ? 'busy' : 'stale';
   return async () => {
+    await rm(file, { force: true });
     child.stdin.end();
     await child;
   };

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { packageRoot } from '../../src/base/package-root.ts';
 import { KUBECTL } from '../../src/components/topology.ts';
 import { removeSnapshot } from '../../src/lab/index.ts';
+import { takeLock } from '../../src/lab/lock.ts';
 import { readSnapshots } from '../../src/lab/snapshot-record.ts';
 import { labName, labWith, testLab, type TestLab } from './lab.ts';
 import { resultOf } from './result.ts';
@@ -16,9 +17,21 @@ type State = keyof typeof STATES;
 
 /**
  * A cluster that this checkout has installed, as it is right after: hosts, cluster file, lock file and state directory. It is installed once, and again
- * when anything of what installs it has changed; after that it comes from a snapshot. Two tests with the same state take turns.
+ * when anything of what installs it has changed; after that it comes from a snapshot. Its hosts have the same addresses each time, so it is waited for until
+ * whoever has it takes it down.
  */
 export async function installedLab(state: State): Promise<TestLab> {
+  const release = await takeLock(join(tmpdir(), `slipway-${labName(state)}.lock`), { wait: true, what: state });
+  try {
+    const lab = await restoredOrInstalled(state);
+    return { ...lab, down: () => lab.down().finally(release) };
+  } catch (error) {
+    await release();
+    throw error;
+  }
+}
+
+async function restoredOrInstalled(state: State): Promise<TestLab> {
   const name = labName(state);
   const label = await labelOf(state);
   const labels = (await readSnapshots()).map((snapshot) => snapshot.label);

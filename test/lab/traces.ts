@@ -1,10 +1,11 @@
 import { execa } from 'execa';
 import { existsSync } from 'node:fs';
 import { readFile, readdir } from 'node:fs/promises';
+import { readRecords } from '../../src/lab/record.ts';
 
 /** Everything on this machine that a lab of this name could have left behind, in words; the number is that of its network and links. */
 export async function traces(name: string, options: { number?: number | undefined; directory: string }): Promise<string[]> {
-  const { number, directory } = options;
+  const { directory } = options;
   const output = async (command: string, ...args: string[]): Promise<string> => (await execa(command, args)).stdout;
   const [processes, links, rules, policies, groups] = await Promise.all([
     output('ps', '-e', '-o', 'pid=,args='),
@@ -13,6 +14,9 @@ export async function traces(name: string, options: { number?: number | undefine
     output('ip', 'rule'),
     output('find', '/sys/fs/cgroup', '-maxdepth', '3', '-name', `slipway-lab.${name}.*`),
   ]);
+  // A number that is free again may be that of another suite's lab by now, which is written down before anything of it is made.
+  const isGiven = (await readRecords()).some((lab) => lab.name !== name && lab.number === options.number);
+  const number = isGiven ? undefined : options.number;
   const having = (text: string, ...words: string[]): string[] =>
     text.split('\n').filter((line) => words.some((word) => line.includes(word)));
   const numbered = number === undefined ? [] : [`slab${String(number)} `, `vb-l${String(number)}-`];
