@@ -167,11 +167,11 @@ describe('authorities and keys', () => {
   });
 });
 
-describe('metrics-server, which reads once whom to believe,', () => {
-  /** Waits until it has something of w-1 that is newer than the call; else prints its log. */
+describe('metrics-server', () => {
+  /** Waits until it has something of w-1 that is newer than the call; else fails with its log. */
   const ASKS_AGAIN = `begun=$(date +%s)
 until taken=$(${KUBECTL} get nodemetrics w-1 -o jsonpath='{.timestamp}') && [ "$(date -d "$taken" +%s)" -gt "$begun" ]; do
-  [ "$(date +%s)" -lt $((begun + 90)) ] || exec ${KUBECTL} -n kube-system logs -l k8s-app=metrics-server --tail=3
+  [ "$(date +%s)" -lt $((begun + 90)) ] || { ${KUBECTL} -n kube-system logs -l k8s-app=metrics-server --tail=3; exit 1; }
   sleep 1
 done`;
   let lab: TestLab;
@@ -186,7 +186,7 @@ done`;
     await lab.ok('certs', 'rotate-ca', '--yes');
     // It would go on with the connection that it has.
     await lab.on('w-1', 'systemctl restart kubelet');
-    expect(await lab.on('cp-1', ASKS_AGAIN)).toBe('');
+    await lab.on('cp-1', ASKS_AGAIN);
     await lab.ok('verify');
   });
 });
