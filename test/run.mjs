@@ -64,11 +64,9 @@ async function setUp() {
 function prepareHosts() {
   // A part of the tests may not need everything, and builds what it does.
   const words = [join(root, 'test/hosts.mjs'), ...(changed === undefined && jestArguments.length === 0 ? ['all'] : [])];
-  const ready = step('what hosts are to have', () => node(words, { way: idly, stdout: 'inherit' })).then(
-    (exitCode) => {
-      if (exitCode !== 0) throw new Error('what hosts are to have could not be made: see above');
-    },
-  );
+  const ready = step('what hosts are to have', () => node(words, { way: idly, stdout: 'inherit' })).then((exitCode) => {
+    if (exitCode !== 0) throw new Error('what hosts are to have could not be made: see above');
+  });
   ready.catch(() => {});
   return ready;
 }

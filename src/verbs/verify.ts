@@ -5,10 +5,9 @@ import { checkCode } from '../checks/check.ts';
 import { glance, quickVerify, verify as everyCheck, type Answer } from '../checks/verify/index.ts';
 import type { VerifyContext } from '../checks/verify/verify.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
-import type { Facts } from '../facts/facts.ts';
 import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
 import { registeredNodes } from '../view/nodes.ts';
-import { runningOn, type Running } from '../view/running.ts';
+import { runningOn } from '../view/running.ts';
 import { identityProblem } from './guards/identity.ts';
 import type { OpenCluster } from './open/cluster.ts';
 
@@ -17,21 +16,30 @@ const COMING_UP = 90;
 /** Seconds for a cluster that is said to run. */
 const PATIENCE = 10;
 
+/** Seconds since hosts have booted, and since API servers have started. */
+type Ages = Record<'uptimes' | 'apiAges', readonly number[]>;
+
 /**
  * Seconds that checks wait on hosts to which nothing was done: longer while one of them may still be coming up, or while all API servers are new. Clients
  * that found none pause for up to a minute before they ask again (client-go, tools/cache/reflector.go).
  */
-export function patienceWith(hosts: readonly (Pick<Facts, 'uptime'> & Pick<Running, 'apiAge'>)[]): number {
-  const servers = hosts.flatMap(({ apiAge }) => apiAge ?? []);
-  const ages = [...hosts.flatMap(({ uptime }) => uptime ?? []), ...(servers.length === 0 ? [] : [Math.max(...servers)])];
+export function patienceWith({ uptimes, apiAges }: Ages): number {
+  const ages = apiAges.length === 0 ? uptimes : [...uptimes, Math.max(...apiAges)];
   return Math.max(PATIENCE, ...ages.map((age) => Math.ceil(COMING_UP - age)));
 }
 
+export interface VerifyOptions {
+  /** With the checks that cost seconds. */
+  deep: boolean;
+  /** Seconds that something may still need to come up. Default: see patienceWith. */
+  wait?: number | undefined;
+}
+
 /** Checks that the cluster really works, as far as its hosts can be read. Throws only when it was interrupted. */
-export async function verify(open: OpenCluster, { deep }: { deep: boolean }): Promise<VerifyReport> {
+export async function verify(open: OpenCluster, options: VerifyOptions): Promise<VerifyReport> {
   const context = await readAll(open);
   const known = { context, current: true, problem: identityProblem(context, { directory: open.state.directory }) };
-  const answers = await answersOf(open, known, deep);
+  const answers = await answersOf(open, known, options);
   const report = reportOf(answers, {
     cluster: context.cluster,
     versions: context.versions,
@@ -64,9 +72,9 @@ interface Known {
 }
 
 /** Every check's answer; throws only when it was interrupted. */
-async function answersOf(open: OpenCluster, known: Known, deep = false): Promise<Answer[]> {
+async function answersOf(open: OpenCluster, known: Known, { deep, wait }: VerifyOptions): Promise<Answer[]> {
   open.emit({ code: 'stage', stage: 'verify' });
-  const answers = await everyCheck(verifyContext(open, known), { deep, suffix: randomBytes(3).toString('hex') });
+  const answers = await everyCheck(verifyContext(open, known, wait), { deep, suffix: randomBytes(3).toString('hex') });
   if (open.stop.aborted) {
     throw new SlipwayError('the verification was interrupted', {
       code: 'INTERRUPTED',
@@ -83,7 +91,9 @@ async function answersOf(open: OpenCluster, known: Known, deep = false): Promise
  * @throws SlipwayErrors VERIFY_FAILED with one error for each check that fails.
  */
 export async function verifyCluster(open: OpenCluster, { context, quick }: { context: Context; quick: boolean }): Promise<void> {
-  const answers = quick ? quickVerify(verifyContext(open, { context, current: true })) : await answersOf(open, { context, current: false });
+  const answers = quick
+    ? quickVerify(verifyContext(open, { context, current: true }))
+    : await answersOf(open, { context, current: false }, { deep: false });
   const error = verifyError(answers);
   if (error) throw error;
 }
@@ -119,7 +129,7 @@ export function judgedHosts(context: Context): Host[] {
   return context.cluster.hosts.filter((host) => host.name in context.facts && !isToCome(host));
 }
 
-function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, problem }: Known): VerifyContext {
+function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, problem }: Known, wait?: number): VerifyContext {
   const { facts, states, versions, hostVersions, inventory, now, render } = context;
   const unread = (context.unread ?? []).map(({ host, error }) => ({ host, why: error.message, hint: error.hint }));
   const hosts = judgedHosts(context);
@@ -131,9 +141,16 @@ function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, 
       .map(({ name }) => name),
     statesAreCurrent: current,
     identityProblem: problem,
-    patience: current
-      ? patienceWith(hosts.map(({ name }) => ({ uptime: facts[name]!.uptime, apiAge: runningOn(context, name).apiAge })))
-      : COMING_UP,
+    patience: wait ?? (current ? patienceWith(agesIn(context)) : COMING_UP),
+  };
+}
+
+/** Nothing comes up on a host that was never installed, however young it is. */
+function agesIn(context: Context): Ages {
+  const names = judgedHosts(context).flatMap((host) => (isBare(context, host) ? [] : host.name));
+  return {
+    uptimes: names.flatMap((name) => context.facts[name]!.uptime ?? []),
+    apiAges: names.flatMap((name) => runningOn(context, name).apiAge ?? []),
   };
 }
 

@@ -151,7 +151,7 @@ export const breakages: readonly Breakage[] = [
 export async function named(lab: TestLab, ...broken: readonly Breakage[]): Promise<void> {
   for (const { host, breaks } of broken) await lab.on(host, breaks);
   const deep = broken.some((one) => one.deep);
-  const { exitCode, failed } = await verify(lab, ...(deep ? ['--deep'] : [])).finally(async () => {
+  const { exitCode, failed } = await verify(lab, '--wait', '30', ...(deep ? ['--deep'] : [])).finally(async () => {
     for (const { host, mends } of broken) await lab.on(host, mends);
   });
   expect(exitCode).toBe(1);

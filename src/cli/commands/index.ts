@@ -201,6 +201,11 @@ export const commands: readonly CommandSpec[] = [
       { flags: '--report <file>', description: 'also write a report: .html for people, .json, or .xml (JUnit)' },
       { flags: '--deep', description: 'ports of nodes that lead to pods, and the way out of pods, too', default: false },
       {
+        flags: '--wait <seconds>',
+        description:
+          'how long daemons and nodes may need to come up; without it 10, and up to 90 after a host or all API servers have started',
+      },
+      {
         flags: '--network',
         description: 'only which host reaches which on the ports that the cluster needs, also before it is installed',
         default: false,

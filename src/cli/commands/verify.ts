@@ -7,7 +7,7 @@ import type { Handler } from './command.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { verifyNetwork } from '../../verbs/verify-network.ts';
 import { networkText } from '../result/network-report.ts';
-import { globalOptions, refuseUnwritable } from './options.ts';
+import { globalOptions, refuseUnwritable, wholeNumber } from './options.ts';
 import { formatted } from '../result/formatted.ts';
 import { withSession } from '../run/session.ts';
 import { painter } from '../style.ts';
@@ -22,8 +22,10 @@ export const verify: Handler = async ({ options: given }, io) => {
   const format = file === undefined ? undefined : formatOf(file);
   if (file !== undefined) await refuseUnwritable(file, '--report');
   const network = given['network'] === true;
-  if (network && (file !== undefined || given['deep'] === true)) {
-    throw new SlipwayError('--network looks at the network between the hosts alone, without --report and --deep', {
+  const deep = given['deep'] === true;
+  const wait = given['wait'] === undefined ? undefined : wholeNumber(given['wait'], '--wait');
+  if (network && (file !== undefined || deep || wait !== undefined)) {
+    throw new SlipwayError('--network looks at the network between the hosts alone, without --report, --deep and --wait', {
       code: 'OPTION_INVALID',
       category: 'usage',
       hint: 'slipway verify --network -o json > network.json',
@@ -36,7 +38,7 @@ export const verify: Handler = async ({ options: given }, io) => {
       io.stdout.write(formatted(options.output, { text: () => networkText(report, painter(io.color.stdout)), data: report }));
       return report.ok ? exitCodes.ok : exitCodes.failed;
     }
-    const report = mapTexts(await verifyCluster(session, { deep: given['deep'] === true }), redact) as VerifyReport;
+    const report = mapTexts(await verifyCluster(session, { deep, wait }), redact) as VerifyReport;
     await session.settleDisplay();
     if (file !== undefined) await writeFile(file, escaped(await formats[format!](report)));
     io.stdout.write(formatted(options.output, { text: () => reportText(report, painter(io.color.stdout)), data: report }));
