@@ -1,15 +1,14 @@
-// What `npm test` runs on hosts: nothing of it is drawn by chance. Two suites run at a time, and are begun in this order: the largest cluster beside suites
-// that have none, short ones last, and those that start from the same installed state apart, since one would wait for the other.
+// What `npm test` runs on hosts: nothing of it is drawn by chance. Two suites run at a time, and are begun in this order. Those that start from the same
+// installed state stand apart, since one would wait for the other; the last one has three control planes, which leave nothing for a second suite.
 export const labSuites = [
-  'join-remove',
+  'identity',
   'bare-hosts',
   'lab',
-  'wizard',
   'executable',
   'interruption',
   'network-faults',
-  'identity',
   'upgrade',
+  'wizard',
   'drift',
   'install',
   'restore',
@@ -23,6 +22,7 @@ export const labSuites = [
   'full-disk',
   'broken-unit',
   'flags',
+  'join-remove',
 ];
 
 /** Changes here show in no cluster. */
