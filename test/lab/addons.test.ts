@@ -1,6 +1,7 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { sh } from '../../src/base/quote.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
 import type { TestLab } from '../helpers/lab.ts';
 
@@ -58,6 +59,7 @@ describe('addons of the cluster file', () => {
   const clusterFile = (addons: string): Promise<void> => writeFile(path('cluster.yaml'), `${bare.trimEnd()}\n  addons: ${addons}\n`);
   const unchanged = async (): Promise<void> => expect((await lab.slipway('plan', '--detailed-exitcode')).exitCode).toBe(0);
   const there = async (what: string): Promise<boolean> => (await lab.kubectl(`get ${what} --ignore-not-found -o name`)) !== '';
+  const corefile = (): Promise<string> => lab.kubectl("-n kube-system get configmap coredns -o jsonpath='{.data.Corefile}'");
 
   beforeAll(async () => {
     lab = await installedLab('pair');
@@ -90,17 +92,19 @@ describe('addons of the cluster file', () => {
     const names = '{{range .items}}{{if not .metadata.deletionTimestamp}}{{.spec.nodeName}} {{end}}{{end}}';
     const nodes = await lab.kubectl(`-n kube-system get pods -l k8s-app=kube-dns -o go-template='${names}'`);
     expect(nodes.split(' ').sort()).toEqual(['cp-1', 'w-1']);
-    expect(await lab.kubectl("-n kube-system get configmap coredns -o jsonpath='{.data.Corefile}'")).toContain('corp.example.com:1053 {');
+    expect(await corefile()).toContain('corp.example.com:1053 {');
   });
 
   test('an object that somebody edited is named, shown and put back, and others are not', async () => {
-    await lab.kubectl(`-n kube-system patch configmap coredns --type merge -p '{"data":{"Corefile":"mine"}}'`);
+    // A pod may read it before it is put back, and must go on answering for the next test.
+    const data = { Corefile: `# mine\n${await corefile()}\n` };
+    await lab.kubectl(sh`-n kube-system patch configmap coredns --type merge -p ${JSON.stringify({ data })}`);
     const named = 'data.Corefile of ConfigMap kube-system/coredns';
     const status = await lab.slipway('status', '--drift');
     expect([status.exitCode, status.stdout]).toEqual([2, expect.stringContaining(named)]);
     const { stdout } = await lab.ok('plan');
     expect(stdout).toContain(named);
-    expect(stdout).toMatch(/-  Corefile: mine/);
+    expect(stdout).toMatch(/- +# mine$/m);
     await lab.ok('repair', '--yes');
     expect((await lab.ok('status', '--drift')).stdout).toContain('No drift');
     await unchanged();
