@@ -12,15 +12,15 @@ import { countsOf, failuresOf, onHosts, readArguments, suitesOf, table, verdict 
 const { levels, changed, jestArguments } = readArguments(process.argv.slice(2));
 
 /** What a failed test has left running must not keep the run from its end, and one that hangs must leave time for the others. */
-const atMost = (minutes) => ['--forceExit', '--testTimeout', String(minutes * 60_000)];
+const atMost = (minutes) => ['--forceExit', `--testTimeout=${minutes * 60_000}`];
 /**
  * Jest keeps one processor free, which is half of two. Integration tests look at the ports of this machine, and would see each other's. A suite on hosts
  * leaves a third of two processors unused while it waits for leases and time limits, which a second one takes; soak has virtual machines, which leave nothing.
  */
 const paces = {
-  unit: ['--maxWorkers', '100%'],
+  unit: ['--maxWorkers=100%'],
   integration: ['--runInBand'],
-  lab: ['--maxWorkers', '2', ...atMost(20)],
+  lab: ['--maxWorkers=2', ...atMost(20)],
   soak: ['--runInBand', ...atMost(60)],
 };
 
@@ -100,7 +100,9 @@ async function runLevel(level, only) {
   const file = join(directory, 'report.json');
   const made = join(directory, 'made');
   writeFileSync(made, '');
-  const pace = paces[level] ?? [];
+  // Of an option that is given twice, Jest does not take the last.
+  const nameOf = (word) => word.split('=')[0];
+  const pace = paces[level].filter((option) => !jestArguments.map(nameOf).includes(nameOf(option)));
   const sequencer = ['--testSequencer', join(root, 'test/sequencer.mjs')];
   const options = [
     '--json',
