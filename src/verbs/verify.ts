@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { ComponentVersions } from '../artifacts/catalogue.ts';
 import { SlipwayError, SlipwayErrors } from '../base/errors.ts';
 import { checkCode } from '../checks/check.ts';
-import { glance, quickVerify, verify as everyCheck, type Answer } from '../checks/verify/index.ts';
+import { glance, quickVerify, verify as everyCheck, type Answer, type VerifyOptions } from '../checks/verify/index.ts';
 import type { VerifyContext } from '../checks/verify/verify.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
 import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
@@ -28,15 +28,13 @@ export function patienceWith({ uptimes, apiAges }: Ages): number {
   return Math.max(PATIENCE, ...ages.map((age) => Math.ceil(COMING_UP - age)));
 }
 
-export interface VerifyOptions {
-  /** With the checks that cost seconds. */
-  deep: boolean;
+export interface Asked extends Pick<VerifyOptions, 'deep'> {
   /** Seconds that something may still need to come up. Default: see patienceWith. */
   wait?: number | undefined;
 }
 
 /** Checks that the cluster really works, as far as its hosts can be read. Throws only when it was interrupted. */
-export async function verify(open: OpenCluster, options: VerifyOptions): Promise<VerifyReport> {
+export async function verify(open: OpenCluster, options: Asked): Promise<VerifyReport> {
   const context = await readAll(open);
   const known = { context, current: true, problem: identityProblem(context, { directory: open.state.directory }) };
   const answers = await answersOf(open, known, options);
@@ -72,7 +70,7 @@ interface Known {
 }
 
 /** Every check's answer; throws only when it was interrupted. */
-async function answersOf(open: OpenCluster, known: Known, { deep, wait }: VerifyOptions): Promise<Answer[]> {
+async function answersOf(open: OpenCluster, known: Known, { deep, wait }: Asked): Promise<Answer[]> {
   open.emit({ code: 'stage', stage: 'verify' });
   const answers = await everyCheck(verifyContext(open, known, wait), { deep, suffix: randomBytes(3).toString('hex') });
   if (open.stop.aborted) {
@@ -141,13 +139,13 @@ function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, 
       .map(({ name }) => name),
     statesAreCurrent: current,
     identityProblem: problem,
-    patience: wait ?? (current ? patienceWith(agesIn(context)) : COMING_UP),
+    patience: wait ?? (current ? patienceWith(agesOf(context, hosts)) : COMING_UP),
   };
 }
 
 /** Nothing comes up on a host that was never installed, however young it is. */
-function agesIn(context: Context): Ages {
-  const names = judgedHosts(context).flatMap((host) => (isBare(context, host) ? [] : host.name));
+function agesOf(context: Context, hosts: readonly Host[]): Ages {
+  const names = hosts.flatMap((host) => (isBare(context, host) ? [] : host.name));
   return {
     uptimes: names.flatMap((name) => context.facts[name]!.uptime ?? []),
     apiAges: names.flatMap((name) => runningOn(context, name).apiAge ?? []),
