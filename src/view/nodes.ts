@@ -71,13 +71,20 @@ export const PRINT_NODES = `${KUBECTL} get nodes --request-timeout=5s -o go-temp
   print('version {{$n}} {{urlquery .status.nodeInfo.kubeletVersion}}'),
 ].join('')}{{end}}'`;
 
-/** On a control plane: the nodes, and `ours NODE "KEY..."`. */
+const PRINT_RECORD = `${KUBECTL} -n kube-system get configmap ${NODES_RECORD} --ignore-not-found --request-timeout=5s -o go-template='{{range $n, $keys := .data}}${print('ours {{$n}} {{printf "%q" $keys}}')}{{end}}'`;
+
+/**
+ * On a control plane: the nodes, and `ours NODE "KEY..."`. Both are asked for at once, and the record waits in the pipe. It is left out when the nodes were
+ * too slow to come: alone it would say that there are none.
+ */
 export const NODES_PROBE = {
   name: 'nodes',
   script: `[ -f /etc/kubernetes/super-admin.conf ] || exit 0
 s_from=$(date +%s)
-timeout 8 ${PRINT_NODES} || [ $(($(date +%s) - s_from)) -lt 5 ] || exit 0
-timeout 8 ${KUBECTL} -n kube-system get configmap ${NODES_RECORD} --ignore-not-found --request-timeout=5s -o go-template='{{range $n, $keys := .data}}${print('ours {{$n}} {{printf "%q" $keys}}')}{{end}}'`,
+printf '%s' "$(timeout 8 ${PRINT_RECORD})" | {
+  timeout 8 ${PRINT_NODES} || [ $(($(date +%s) - s_from)) -lt 5 ] || exit 0
+  grep .
+}`,
 };
 
 /** What the probe prints of a node that has these from the cluster file. */
