@@ -139,13 +139,17 @@ function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, 
       .map(({ name }) => name),
     statesAreCurrent: current,
     identityProblem: problem,
-    patience: wait ?? (current ? patienceWith(agesOf(context, hosts)) : COMING_UP),
+    patience: patienceOf({ context, current }, wait),
   };
 }
 
+/** Seconds that something may still need to come up: those that were asked for, or as many as what has just happened to the hosts needs. */
+export const patienceOf = ({ context, current }: Known, wait?: number): number =>
+  wait ?? (current ? patienceWith(agesOf(context)) : COMING_UP);
+
 /** Nothing comes up on a host that was never installed, however young it is. */
-function agesOf(context: Context, hosts: readonly Host[]): Ages {
-  const names = hosts.flatMap((host) => (isBare(context, host) ? [] : host.name));
+function agesOf(context: Context): Ages {
+  const names = judgedHosts(context).flatMap((host) => (isBare(context, host) ? [] : host.name));
   return {
     uptimes: names.flatMap((name) => context.facts[name]!.uptime ?? []),
     apiAges: names.flatMap((name) => runningOn(context, name).apiAge ?? []),
