@@ -1,4 +1,6 @@
 import { expect } from '@jest/globals';
+import { keptImage } from '../../src/artifacts/catalogue.ts';
+import { CNI_PLUGINS, CTR } from '../../src/components/containerd.ts';
 import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { KUBECTL, UNITS } from '../../src/components/topology.ts';
 import type { Answer } from '../../src/checks/verify/index.ts';
@@ -137,6 +139,20 @@ export const breakages: readonly Breakage[] = [
     breaks: apiServer('s/enforce: baseline/enforce: privileged/', '/etc/kubernetes/apiserver/admission.yaml'),
     mends: apiServer('s/enforce: privileged/enforce: baseline/', '/etc/kubernetes/apiserver/admission.yaml'),
     named: { privileged: /^a namespace without labels takes a privileged pod: Pod Security is not enforced$/ },
+  },
+  {
+    name: 'a node whose pods get no network, in the words of its kubelet',
+    host: 'w-1',
+    breaks: `mv ${CNI_PLUGINS}/bridge ${CNI_PLUGINS}/away`,
+    mends: `mv ${CNI_PLUGINS}/away ${CNI_PLUGINS}/bridge`,
+    named: { pods: /^w-1: no pod starts: .*failed to find plugin "bridge"/ },
+  },
+  {
+    name: 'a privileged pod that is taken and does not start',
+    host: 'cp-1',
+    breaks: `${CTR} images rm ${keptImage('image-pause')}`,
+    mends: 'true',
+    named: { privileged: /^cp-1: a privileged pod does not start: .*ErrImageNeverPull/ },
   },
   {
     name: 'a CoreDNS that was deleted',

@@ -15,12 +15,13 @@ export const privileged: VerifyCheck = {
   title: 'A privileged pod starts where its namespace allows it, and nowhere else',
   trial: true,
   applies: ({ cluster }) => (argsOf(cluster)['allow-privileged'] ?? 'true') === 'true',
-  work({ namespace }, { patience, render }) {
+  work({ namespace, pods }, { patience, render }) {
     return scriptOf('checks/privileged', {
       KUBECTL,
       MANIFEST: render('verify/privileged.yaml.hbs', { image: keptImage('image-pause') }),
       NAMESPACE: namespace,
       UNLABELLED: unlabelledNamespace(namespace),
+      NODES: pods.map(({ name, node }) => `${name} ${node}`).join('\n'),
       PATIENCE: Math.max(patience, POD_START),
       STATE: CONTAINER_STATE,
     });

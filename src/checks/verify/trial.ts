@@ -56,7 +56,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
   const idle = nodes.filter((host) => !canRunPods(context, host));
   for (const host of idle) pods[host.name] = { name: pods[host.name]!.name, problem: 'its kubelet or container runtime does not run' };
   const opened = checks.includes(hostPort) ? freePort(context) : undefined;
-  const waitFor = nodes.filter((host) => !idle.includes(host)).map((host) => pods[host.name]!.name);
+  const waitFor = nodes.filter((host) => !idle.includes(host)).map(({ name: node }) => ({ name: pods[node]!.name, node }));
   const script = observerScript({
     namespace,
     observer: observer.name,
@@ -69,7 +69,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
       images: { coredns: keptImage('image-coredns'), pause: keptImage('image-pause') },
       nodes: nodes.map(({ name }) => ({ name, pod: pods[name]!.name })),
     }),
-    pods: waitFor,
+    pods: waitFor.map(({ name }) => name),
     work: Object.fromEntries(
       checks.flatMap((check) => (check.work ? [[check.id, check.work({ namespace, observer, pods: waitFor }, context)]] : [])),
     ),
@@ -238,8 +238,10 @@ function readServices(lines: readonly string[]): { echo: string; self: string } 
   return isIPv4(echo) && isIPv4(self) ? { echo, self } : undefined;
 }
 
-/** `NAME ADDRESS` for pods that are ready; `NAME ADDRESS PHASE[ Ready]: WHY` when some are not. A kubelet chooses the words, also of further lines. */
-/** Lines of the observer's `@ready`, into what is known of the pods. */
+/**
+ * Lines of the observer's `@ready`, into what is known of the pods: `NAME ADDRESS` for pods that are ready; `NAME ADDRESS PHASE[ Ready]: WHY` when some are
+ * not. A kubelet chooses the words, also of further lines.
+ */
 export function readPods(lines: readonly string[], pods: Record<string, TrialPod>): void {
   for (const line of lines) {
     const [, name, address, phase, ready, why] = /^(echo-\d+) (\S+)(?: (\w*)( Ready)?:(.*))?$/.exec(line) ?? [];

@@ -61,9 +61,9 @@ s_old() {
 }
 ( s_old ) >"$s_d/old" 2>&1 </dev/null 9>&- & s_jobs="$s_jobs $!"; s_waits=$!
 : >"$s_d/ready"
-if [ $# -gt 0 ]; then
-  s_run timeout $((PATIENCE + 5)) $KUBECTL -n "$NAMESPACE" wait --for=condition=Ready "$@" --timeout="${PATIENCE}s" \
-    -o go-template='{{.metadata.name}} {{.status.podIP}}{{"\n"}}' >"$s_d/ready" 2>&1 ||
+if [ $# -gt 0 ] && ! s_run timeout $((PATIENCE + 5)) $KUBECTL -n "$NAMESPACE" wait --for=condition=Ready "$@" --timeout="${PATIENCE}s" \
+    -o go-template='{{.metadata.name}} {{.status.podIP}}{{"\n"}}' >"$s_d/ready" 2>&1
+then
   s_run $KUBECTL -n "$NAMESPACE" get pods -l app=echo --request-timeout=10s \
     -o go-template='{{range .items}}{{.metadata.name}} {{with .status.podIP}}{{.}}{{else}}-{{end}} {{.status.phase}}{{range .status.conditions}}{{if and (eq .type "Ready") (eq .status "True")}} Ready{{end}}{{end}}: {{with .status.reason}}{{.}} {{end}}{{with .status.message}}{{.}} {{end}}{{range .status.containerStatuses}}'"$STATE"'{{end}}{{"\n"}}{{end}}' >"$s_d/ready" 2>&1
   s_run $KUBECTL -n "$NAMESPACE" get events --field-selector=type=Warning --request-timeout=10s \

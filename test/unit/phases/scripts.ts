@@ -78,7 +78,7 @@ function scriptsOf(context: Context, playbook: Parameters<typeof makePlan<Contex
 /** All that verify sends, with what it was told by hosts and by the cluster. */
 function verifyScripts(context: Context, payload: string): [string, string][] {
   const checking = verifyContext({ cluster: context.cluster, facts: context.facts, states: context.states, patience: 0 });
-  const trial = { namespace: payload, observer: context.cluster.hosts[0]!, pods: [payload] };
+  const trial = { namespace: payload, observer: context.cluster.hosts[0]!, pods: [{ name: payload, node: payload }] };
   const probes = verifyChecks.flatMap((check): [string, string][] => [
     ...context.cluster.hosts.flatMap((host): [string, string][] => {
       const text = check.probe?.(host, checking);
