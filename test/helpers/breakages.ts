@@ -157,7 +157,8 @@ export const breakages: readonly Breakage[] = [
   {
     name: 'a CoreDNS that was deleted',
     host: 'cp-1',
-    breaks: `${KUBECTL} -n kube-system delete deployment coredns`,
+    // Until its pods are gone: they answer for as long as the garbage collector takes, and for their lame duck's seconds.
+    breaks: `${KUBECTL} -n kube-system delete deployment coredns --cascade=foreground`,
     mends: 'true',
     named: { coredns: /^the Deployment coredns is missing in kube-system$/, dns: /^cp-1, w-1 and w-2: / },
   },
