@@ -13,7 +13,7 @@ import { serves } from './rollout/turn.ts';
 import { dropUnreadable } from './foreign/objects.ts';
 import { installOn, stepsOf } from './steps/install.ts';
 import { certificateState, referenceState } from './issue-certificates.ts';
-import { applyManifest, manifestDigest, objectsIn, previewManifest, removeService } from './steps/manifests.ts';
+import { applyManifest, manifestDigest, objectsIn, previewManifest, removeService, withNewPods } from './steps/manifests.ts';
 import { observerOf } from './nodes.ts';
 import { changedBy, editsOf, editText } from './steps/ownership.ts';
 import { addonStep, apiStep, identityStep, kubeletUpStep, revivedStep, servesStep, unitStep } from './steps/step-ids.ts';
@@ -65,16 +65,19 @@ function application(context: Context, { host, component, declaration }: OnHost)
       // What is otherwise now somebody has changed since.
       const unchanged = found.applied.get(name) === manifestDigest(text, filledIn);
       const edits = editsOf(found, { text, unchanged });
+      const action = applyManifest(name, text, filledIn);
+      // Pods that have read an edit would read what is put back minutes later, or never.
+      const misread = edits.some(({ object }) => object.startsWith('ConfigMap '));
       return {
         id: addonStep(host, name),
         host: host.name,
         summary: edits.length === 0 ? summary : `${summary} again, over what somebody changed: ${editText(edits)}`,
-        action: applyManifest(name, text, filledIn),
+        action: misread ? withNewPods(action, text) : action,
         ...(edits.length === 0 ? {} : { found: changedBy(edits) }),
         ...(unchanged ? { drift: true } : {}),
         ...(found.applied.has(name) && !filledFrom ? { preview: previewManifest(name, text) } : {}),
-        // Another certificate is no other wish.
-        ...(filledFrom ? { wanted: wantedDigest({ action: applyManifest(name, text) }) } : {}),
+        // Another certificate is no other wish, nor are new pods.
+        wanted: wantedDigest({ action: applyManifest(name, text) }),
         lane: 'api',
         needs: [apiStep(host), ...(filledFrom?.includes('document:cluster-id') ? [identityStep(host)] : []), ...files.map(({ id }) => id)],
         after: (registeredNodes(context)?.size ?? 0) < spreadOver.length ? spreadOver.map((node) => kubeletUpStep({ name: node })) : [],

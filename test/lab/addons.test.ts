@@ -96,7 +96,6 @@ describe('addons of the cluster file', () => {
   });
 
   test('an object that somebody edited is named, shown and put back, and others are not', async () => {
-    // A pod may read it before it is put back, and must go on answering for the next test.
     const data = { Corefile: `# mine\n${await corefile()}\n` };
     await lab.kubectl(sh`-n kube-system patch configmap coredns --type merge -p ${JSON.stringify({ data })}`);
     const named = 'data.Corefile of ConfigMap kube-system/coredns';
@@ -105,7 +104,10 @@ describe('addons of the cluster file', () => {
     const { stdout } = await lab.ok('plan');
     expect(stdout).toContain(named);
     expect(stdout).toMatch(/- +# mine$/m);
+    const readers = (await lab.kubectl('-n kube-system get pods -l k8s-app=kube-dns -o name')).split('\n');
     await lab.ok('repair', '--yes');
+    // Those that may have read it give way to new ones.
+    await lab.kubectl(sh`-n kube-system wait --for=delete ${readers} --timeout=120s`);
     expect((await lab.ok('status', '--drift')).stdout).toContain('No drift');
     await unchanged();
   });

@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { sh } from '../../src/base/quote.ts';
 import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { KUBECTL } from '../../src/components/topology.ts';
-import { quota } from '../helpers/breakages.ts';
+import { quota, verify } from '../helpers/breakages.ts';
 import { mended, ROUNDS } from '../helpers/hands.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
 import type { TestLab } from '../helpers/lab.ts';
@@ -18,6 +19,16 @@ test('an etcd that has run out of space takes writes again', async () => {
   await lab.on('cp-1', `timeout 60 sh -c "until ${KUBECTL} create configmap later 2>&1 | grep 'space exceeded'; do sleep 0.5; done"`);
   await lab.ok('repair', '--yes');
   await lab.kubectl('create configmap later');
+  expect((await lab.ok('status', '--drift')).stdout).toContain('No drift');
+});
+
+test('pods of CoreDNS that have read an edited Corefile, and read no other, answer as they should after a repair', async () => {
+  const data = { Corefile: '.:1053 {\n health :8080\n ready :8181\n template ANY ANY {\n rcode NXDOMAIN\n }\n}\n' };
+  await lab.kubectl(sh`-n kube-system patch configmap coredns --type merge -p ${JSON.stringify({ data })}`);
+  await lab.kubectl('-n kube-system delete pods -l k8s-app=kube-dns');
+  expect(Object.keys((await verify(lab, '--wait', '30')).failed)).toEqual(['dns']);
+  await lab.ok('repair', '--yes');
+  expect((await verify(lab)).failed).toEqual({});
   expect((await lab.ok('status', '--drift')).stdout).toContain('No drift');
 });
 

@@ -1,7 +1,7 @@
 import { parseAllDocuments } from 'yaml';
 import { sha256Of } from '../../base/digest.ts';
 import { oncePerText } from '../../base/once.ts';
-import { quote, type Shell } from '../../base/quote.ts';
+import { quote, sh, type Shell } from '../../base/quote.ts';
 import { KUBECTL } from '../../components/topology.ts';
 import type { ScriptAction } from '../../engine/step.ts';
 import { OBJECTS_PROBE, OUR_KINDS } from '../../view/objects.ts';
@@ -22,9 +22,12 @@ until s_said=$(${command} 2>&1); do${giveUp}
 done`;
 }
 
-/** Has our own deployments start anew, one pod after the other: for what they know of before, and do not ask again, or not soon. */
-export const RESTART_OWN: Shell = `s_restart() { ${KUBECTL} -n kube-system rollout restart deployment -l app.kubernetes.io/managed-by=slipway; }
+/** Has deployments of kube-system start anew, one pod after the other. `which` are their names, or a selector. */
+const restart = (which: Shell): Shell => `s_restart() { ${KUBECTL} -n kube-system rollout restart deployment ${which}; }
 ${untilDone('s_restart', 60)}`;
+
+/** Has our own deployments start anew: for what they know of before, and do not ask again, or not soon. */
+export const RESTART_OWN: Shell = restart('-l app.kubernetes.io/managed-by=slipway');
 
 /** An object of a manifest of ours. */
 export interface OwnObject {
@@ -83,6 +86,12 @@ ${untilDone('s_apply', 60)}`,
       ],
     },
   };
+}
+
+/** An action that applies the manifest `text`, and then gives the deployments in it new pods. */
+export function withNewPods(action: ScriptAction, text: string): ScriptAction {
+  const names = objectsIn(text).flatMap(({ kind, metadata }) => (kind === 'Deployment' ? [metadata.name] : []));
+  return names.length === 0 ? action : { ...action, script: `${action.script}\n${restart(sh`${names}`)}` };
 }
 
 /** Prints what applying a manifest would change. The host's kubectl may find no diff(1): then it prints nothing. */

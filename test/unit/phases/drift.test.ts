@@ -49,6 +49,7 @@ describe('drift', () => {
     expect(stepsOf(context).map(({ summary: words, reason, preview }) => [words, reason, preview?.includes('kubectl')])).toEqual([
       ['apply CoreDNS again, over what somebody changed: data.Corefile of ConfigMap kube-system/coredns', 'changed by kubectl-edit', true],
     ]);
+    expect(stepsOf(context)[0]!.action).toMatchObject({ script: expect.stringContaining('rollout restart deployment coredns;') });
     // With another wish in the cluster file it is for apply, which names it too.
     const both = {
       ...context,
