@@ -10,7 +10,7 @@ import { imageRoot } from './paths.ts';
 import { debianSources, parseAptOptions, rewriteSources } from './sources.ts';
 
 /** Raised when what `finish` does changes, so that old images are not taken for new ones. */
-const recipe = 7;
+const recipe = 8;
 
 const partialSuffix = '.partial';
 
@@ -88,7 +88,7 @@ async function bootstrap({ release, sources, include }: Bootstrap, directory: st
   }
 }
 
-/** From a root file system to that of a host: no identity of its own, an address from systemd-networkd, no timers of apt that take locks at random times. */
+/** From a root file system to that of a host: no identity of its own, an address from systemd-networkd, no timers. */
 async function finish(root: string): Promise<void> {
   await chmod(root, 0o755);
   const units = join(root, 'etc/systemd/system');
@@ -102,7 +102,8 @@ async function finish(root: string): Promise<void> {
   const script = [
     'rm -f "$1"/etc/ssh/ssh_host_*',
     'systemctl --root="$1" --quiet enable lab-mounts.service systemd-networkd.service ssh.service',
-    'systemctl --root="$1" --quiet disable apt-daily.timer apt-daily-upgrade.timer',
+    // Those of apt take its locks at random times, and that of dpkg writes files at midnight.
+    'for timer in "$1"/lib/systemd/system/*.timer; do systemctl --root="$1" --quiet mask "${timer##*/}"; done',
     'systemctl --root="$1" --quiet mask systemd-networkd-wait-online.service console-getty.service',
     '[ ! -e "$1"/usr/lib/systemd/system/haproxy.service ] || systemctl --root="$1" --quiet disable haproxy.service',
     'install -d -m 0700 "$1"/root/.ssh',

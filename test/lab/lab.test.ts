@@ -68,6 +68,10 @@ describe('a lab of two hosts', () => {
     }
   });
 
+  test('has hosts that do nothing because of the time of day', async () => {
+    expect(await ssh(made, 'w-1', 'systemctl list-timers --no-legend')).toMatchObject({ exitCode: 0, stdout: '' });
+  });
+
   test('writes a cluster file for them, and a key that only its owner can read', async () => {
     const { cluster } = await loadCluster(made.clusterFile);
     expect(cluster.hosts.map(({ name: host, address, roles }) => ({ host, address, roles }))).toEqual([
