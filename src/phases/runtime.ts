@@ -88,11 +88,12 @@ function importImage(context: Context, host: Host, name: string): Desired {
     action: {
       kind: 'script',
       // The socket appears a moment after the unit is started. Other versions of the image may go when nobody uses them.
+      // Without --sync-fs a loss of power leaves an image that containerd takes for unpacked, and whose files are empty.
       script: `n=0; until [ -S ${quote(socket)} ]; do n=$((n + 1)); [ $n -lt 600 ] || { systemctl --no-pager status ${quote(unit)}; exit 1; }; sleep 0.1; done
 s_ctr() { ${CTR} "$@"; }
 s_there=$(s_ctr images ls -q) || :
 if echo "$s_there" | grep -qxF ${quote(reference)}; then s_ctr images label ${quote(reference)} ${PIN}=pinned
-else s_ctr images import --local --digests=false --label ${PIN}=pinned ${quote(`${OPT}/${name}/${version}/${name}.tar`)}; fi
+else s_ctr images import --local --sync-fs --digests=false --label ${PIN}=pinned ${quote(`${OPT}/${name}/${version}/${name}.tar`)}; fi
 s_ctr images tag --local --force ${quote(reference)} ${quote(keptImage(name))}
 s_others=$(echo "$s_there" | grep -F ${quote(reference.slice(0, reference.lastIndexOf(':') + 1))} | grep -vxF ${quote(reference)}) || exit 0
 ${pinned('s_ctr')} | grep -xF "$s_others" | while read -r s_i; do s_ctr images label "$s_i" ${PIN}=; done`,

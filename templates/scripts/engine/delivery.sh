@@ -32,6 +32,8 @@ s_unpack() {
   { echo digest "$8"; find new -type f -printf '%s %T@ %P\n'; } >.manifest.new
   mv .manifest.new new/.manifest
   chmod 0755 new
+  # Otherwise a loss of power leaves the name, and a part of the bytes.
+  find new ! -type l -exec sync {} +
   mkdir -p "$OPT/$4"
   rm -rf "$s_place.old"
   [ ! -e "$s_place" ] || mv -T "$s_place" "$s_place.old"
