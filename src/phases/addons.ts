@@ -67,7 +67,7 @@ function application(context: Context, { host, component, declaration }: OnHost)
       const edits = editsOf(found, { text, unchanged });
       const action = applyManifest(name, text, filledIn);
       // Pods that have read an edit would read what is put back minutes later, or never.
-      const misread = edits.some(({ object }) => object.startsWith('ConfigMap '));
+      const misread = edits.some(({ kind }) => kind === 'ConfigMap');
       return {
         id: addonStep(host, name),
         host: host.name,

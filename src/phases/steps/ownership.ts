@@ -6,8 +6,9 @@ import { objectsIn, type OwnObject } from './manifests.ts';
 
 /** What somebody changed of an object that we have applied. */
 export interface Edit {
-  /** `ConfigMap kube-system/coredns` */
-  object: string;
+  kind: string;
+  /** `kube-system/coredns` */
+  name: string;
   /** `data.Corefile` */
   fields: readonly string[];
   /** What the API server calls those who did; empty: they took the fields away. */
@@ -40,7 +41,8 @@ export function editsOf({ owners }: Pick<AppliedObjects, 'owners'>, { text, unch
     if (lost.length === 0) return [];
     return [
       {
-        object: `${kind} ${metadata.namespace === undefined ? '' : `${metadata.namespace}/`}${metadata.name}`,
+        kind,
+        name: `${metadata.namespace === undefined ? '' : `${metadata.namespace}/`}${metadata.name}`,
         fields: [...new Set(lost.map(({ leaf }) => leaf.map(({ key }) => key).join('.')))],
         managers: [...new Set(lost.flatMap(({ managers }) => managers))],
       },
@@ -50,7 +52,7 @@ export function editsOf({ owners }: Pick<AppliedObjects, 'owners'>, { text, unch
 
 /** `data.Corefile of ConfigMap kube-system/coredns` */
 export const editText = (edits: readonly Edit[]): string =>
-  edits.map(({ object, fields: changed }) => `${list(changed)} of ${object}`).join('; ');
+  edits.map(({ kind, name, fields: changed }) => `${list(changed)} of ${kind} ${name}`).join('; ');
 
 /** `changed by kubectl-edit` */
 export function changedBy(edits: readonly Edit[]): string {
