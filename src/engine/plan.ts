@@ -146,8 +146,11 @@ const digestOfSteps = once<readonly Step[], string>(digestOf);
  * they are made; so only that it is wanted counts. How it is brought about does not.
  */
 export function wantedDigest({ action, wanted }: { action: Desired['action']; wanted?: string | undefined }): string {
-  return wanted ?? digestOf(lasting(action)).slice(0, 16);
+  return wanted ?? digestOfWish(lasting(action));
 }
+
+/** 16 hexadecimal digits, as `wanted` of a step has them. */
+export const digestOfWish = (wish: unknown): string => digestOf(wish).slice(0, 16);
 
 function lasting(action: Desired['action']): unknown {
   switch (action.kind) {

@@ -23,7 +23,11 @@ export const deliverArtifacts: Phase<Context> = {
     ...sharing(context),
     ...plannedHosts(context).flatMap((host) => {
       const bundled = bundledPackages(context, host);
-      const artefacts = [...(bundled ? [bundled.name] : []), ...artefactNames(context, host)].map((name) => delivery(context, host, name));
+      const artefacts = [
+        // They come only for a package that is missing, which is drift.
+        ...(bundled ? [{ ...delivery(context, host, bundled.name), drift: true }] : []),
+        ...artefactNames(context, host).map((name) => delivery(context, host, name)),
+      ];
       const system = osModule(context.facts[host.name]!);
       const uses = declarations(context, host).flatMap(({ declaration }) => declaration.packages ?? []);
       const packages: Desired[] = uses.map(({ name, provides }) => {

@@ -8,6 +8,7 @@ import { nodeImages } from '../components/declare.ts';
 import { isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
+import { digestOfWish } from '../engine/plan.ts';
 import { OPT } from '../engine/state.ts';
 import { stepId, waiting, type Desired } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
@@ -99,6 +100,8 @@ s_others=$(echo "$s_there" | grep -F ${quote(reference.slice(0, reference.lastIn
 ${pinned('s_ctr')} | grep -xF "$s_others" | while read -r s_i; do s_ctr images label "$s_i" ${PIN}=; done`,
       done: { probe: IMAGES_PROBE.name, lines: [reference, keptImage(name)] },
     },
+    // The image is the wish, however it is imported.
+    wanted: digestOfWish(reference),
     needs: [deliveryStep(host, name), unitStep(host, containerd)],
     lane: 'images',
   };

@@ -10,7 +10,7 @@ import { registeredNodes } from '../../view/nodes.ts';
 import { unitStep } from './step-ids.ts';
 
 /** What a host has for its own sake, whatever the cluster file says: it was as wanted already, or somebody changed it. */
-const lasting: readonly Step['action']['kind'][] = ['directory', 'user', 'sysctl', 'package'];
+const lasting: readonly Step['action']['kind'][] = ['directory', 'user', 'sysctl'];
 
 /**
  * Tells drift from pending changes. Drift is what an earlier run brought a host to, is still wanted, and is not so any more; and everything on a
@@ -24,7 +24,8 @@ export function isDrift(context: Context): (step: Desired) => boolean {
     const recorded = context.states[step.host]?.recorded ?? {};
     const whole = [kubelet, etcd].some((component) => unitStep({ name: step.host }, component) in recorded);
     if (!whole) return false;
-    if (step.drift) return true;
+    // Of a package only that it is there is wanted; its record is also of how it came, which changes with Slipway and with the source.
+    if (step.drift || step.action.kind === 'package') return true;
     const before = recorded[step.id];
     if (before === undefined) return lasting.includes(step.action.kind);
     return isRecordOf(before, step);

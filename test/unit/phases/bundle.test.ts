@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
+import { repair } from '../../../playbooks/repair.ts';
 import type { LockedArtefact } from '../../../src/artifacts/types.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
@@ -7,6 +8,7 @@ import type { Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import type { FetchParameters } from '../../../src/phases/fetch-artifacts.ts';
 import { contextOf, statesAfter } from './context.ts';
+import { installed } from './installed.ts';
 
 const packages: LockedArtefact = {
   name: 'packages-debian-12',
@@ -51,6 +53,19 @@ describe('packages of a bundle', () => {
   ])('are left to the host’s own package manager when the bundle has %s', (_, found) => {
     for (const { action } of installations(planOf({ ...contextOf(), packages: found })))
       expect(action).toMatchObject({ install: expect.stringMatching(/^APT='apt-get .*\$APT .* install/ms) });
+  });
+
+  test('come with a repair of a host that has lost what it had from its own package manager', () => {
+    const { context, states } = installed(contextOf());
+    const lost = { ...states, 'w-1': { ...states['w-1']!, commands: states['w-1']!.commands.filter((name) => name !== 'haproxy') } };
+    const { steps } = makePlan(repair, { ...context, packages: [packages], states: lost }, lost);
+    expect(
+      steps
+        .map(({ id }) => id)
+        .filter((id) => id.includes('/deliver-artifacts/'))
+        .sort(),
+    ).toEqual(['w-1/deliver-artifacts/package-haproxy', 'w-1/deliver-artifacts/packages-debian-12']);
+    expect(fetched(steps).map(({ name }) => name)).toEqual([packages.name]);
   });
 
   test('are not sent again once they are installed', () => {

@@ -5,6 +5,7 @@ import { etcdStore } from '../../../src/components/flanneld.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import { refuseLostMembers } from '../../../src/phases/steps/drift.ts';
+import { packageStep } from '../../../src/phases/steps/step-ids.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { contextOf } from './context.ts';
 import { digest, installed } from './installed.ts';
@@ -131,6 +132,15 @@ describe('drift', () => {
     });
     const ids = stepsOf(cluster({ hosts: { 'w-1': replaced } })).map(({ id }) => id);
     expect(ids.filter((id) => id.startsWith('w-1/'))).toEqual(['w-1/deliver-artifacts/kube-proxy', 'w-1/kube-proxy/unit']);
+  });
+
+  test('is a package that is gone, however it was once installed', () => {
+    const gone: Change = (state) => ({
+      ...state,
+      commands: state.commands.filter((command) => command !== 'haproxy'),
+      recorded: { ...state.recorded, [packageStep({ name: 'w-1' }, 'haproxy')]: '0123456789abcdef' },
+    });
+    expect(drift(cluster({ hosts: { 'w-1': gone } }))).toEqual([`${packageStep({ name: 'w-1' }, 'haproxy')}: haproxy not installed`]);
   });
 
   test('is not what the cluster file wants otherwise since', () => {
