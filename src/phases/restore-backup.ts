@@ -97,7 +97,8 @@ rm -f ${SENT}`,
 systemctl stop etcd.service 2>/dev/null || :
 ${forgetCopies}
 s_replace
-echo ${quote(name)} >${RESTORED_FROM}`,
+echo ${quote(name)} >${RESTORED_FROM}
+sync ${RESTORED_FROM}`,
           needs: [...prepared, ...stopped],
         }),
       ),

@@ -169,7 +169,8 @@ export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: 
   if (finish.kind === 'declined') return conclude(open, finish);
   // Somebody has agreed to all of it.
   const applied = await apply(open, { confirm: async () => true });
-  for (const { name } of etcdMembers(open.cluster)) await (await open.runner(name)).run(`echo end >>${RESTORED_FROM}`);
+  for (const { name } of etcdMembers(open.cluster))
+    await (await open.runner(name)).run(`echo end >>${RESTORED_FROM} && sync ${RESTORED_FROM}`);
   return applied;
 
   async function send({ runner }: OpenCluster, { host, path }: SendParameters): Promise<void> {

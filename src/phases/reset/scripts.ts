@@ -1,4 +1,5 @@
-import type { Shell } from '../../base/quote.ts';
+import { dirname } from 'node:path';
+import { quote, type Shell } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import type { Leaves } from '../../components/component.ts';
 import { components } from '../../components/index.ts';
@@ -50,5 +51,5 @@ ${scriptOf('phases/reset/restore-files', { VAR, OPT })}`;
 /** Users, kernel parameters and modules, and units of others. */
 export const restoreSystem = scriptOf('phases/reset/restore-system', { VAR });
 
-/** Last: from here on nothing tells that we were there. The run's lock leaves the rest when it ends. */
-export const forget = `rm -rf ${VAR}`;
+/** Last, when all that was given back is on the disks: from here on nothing tells that we were there. The run's lock leaves the rest when it ends. */
+export const forget = `sync; rm -rf ${VAR}; sync ${quote(dirname(VAR))}`;

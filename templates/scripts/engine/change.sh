@@ -16,7 +16,7 @@ s_close() { s_change=; rm -rf "$KEPT"; }
 # By tee, which names a full disk: the shell calls it an I/O error.
 s_list() { s_to=$1; shift; printf '%s\n' "$@" | tee -a "$KEPT/$s_to" >/dev/null; }
 s_keep() {
-  case $(stat -c %F "$1" 2>/dev/null) in '' | directory) ;; *) mkdir -p "$KEPT/files${1%/*}"; cp -a "$1" "$KEPT/files$1" ;; esac
+  case $(stat -c %F "$1" 2>/dev/null) in '' | directory) ;; *) mkdir -p "$KEPT/files${1%/*}"; s_duplicate "$1" "$KEPT/files$1" ;; esac
   s_list paths "$1"
 }
 s_recall() {
@@ -28,7 +28,7 @@ s_undo() {
   while IFS= read -r s_p; do
     if [ -e "$KEPT/files$s_p" ] || [ -L "$KEPT/files$s_p" ]; then
       # A disk that is full may be why it failed, and still takes another name for a file.
-      { cp -a "$KEPT/files$s_p" "$s_p.slipway-new" || ln -fP "$KEPT/files$s_p" "$s_p.slipway-new"; } && mv -fT "$s_p.slipway-new" "$s_p"
+      { s_duplicate "$KEPT/files$s_p" "$s_p.slipway-new" || ln -fP "$KEPT/files$s_p" "$s_p.slipway-new"; } && mv -fT "$s_p.slipway-new" "$s_p"
     elif [ ! -d "$s_p" ]; then rm -f "$s_p"; fi || echo "could not put back $s_p"
   done <"$KEPT/paths"
   cat "$KEPT/record" >>"$RECORD"

@@ -5,6 +5,9 @@
 #   vacate PATH       makes room where an empty directory has taken the place of something of ours
 #   note LIST ENTRY   keeps a fact of before for reset
 #
+# What reset needs is on the disk before the change that it tells of is made: a kernel may write the two in any order, and half a minute apart. The list of what
+# was done is flushed once, at the end; on ext4 and XFS that takes along all names which were given before on the same file system.
+#
 # ID is the run. WAIT is `wait` where a later run has to let this one finish, and `end` where it may end it. RUN, VAR and OPT are our directories, RECORD
 # is the list of what was done.
 
@@ -15,16 +18,18 @@ exec 8>>"$RUN/steps"
 flock -sn 8 && [ "$(cat "$RUN/token" 2>/dev/null)" = "$ID" ] || { s_report displaced 0; exit 0; }
 read -r s_x s_x s_x s_x s_group s_x </proc/$$/stat
 printf '%s %s %s\n' "$s_group" "$WAIT" "$(cut -d ' ' -f 22 /proc/"$s_group"/stat)" >"$RUN/running/$$"
-trap 'rm -f "$RUN/running/$$"' EXIT
+trap 'sync "$RECORD" 2>/dev/null; rm -f "$RUN/running/$$"' EXIT
+s_append() { printf '%s\n' "$2" >>"$1" || return; sync "$1"; }
+s_duplicate() { cp -a "$1" "$2" && find "$2" -maxdepth 0 -type f -exec sync {} +; }
 s_owned="|$(tr '\n' '|' <"$VAR/owned" 2>/dev/null)"
 own() {
   case "$s_owned" in *"|$1|"*) return 0 ;; esac
-  case $1 in "$OPT" | "$OPT"/*) printf '%s\n' "$1" >>"$VAR/owned"; return 0 ;; esac
+  case $1 in "$OPT" | "$OPT"/*) s_append "$VAR/owned" "$1"; return 0 ;; esac
   if [ -d "$1" ] && [ ! -L "$1" ]; then
-    printf '%s %s\n' "$(stat -c '%a %u:%g' "$1")" "$1" >>"$VAR/before/directories"
-    [ -n "$(ls -A "$1")" ] || printf '%s\n' "$1" >>"$VAR/before/empty"
-  elif [ -e "$1" ] || [ -L "$1" ]; then s_b="$VAR/before/files$1"; mkdir -p "${s_b%/*}"; rm -rf "$s_b"; cp -a "$1" "$s_b"; fi
-  printf '%s\n' "$1" >>"$VAR/owned"
+    s_append "$VAR/before/directories" "$(stat -c '%a %u:%g' "$1") $1"
+    [ -n "$(ls -A "$1")" ] || s_append "$VAR/before/empty" "$1"
+  elif [ -e "$1" ] || [ -L "$1" ]; then s_b="$VAR/before/files$1"; mkdir -p "${s_b%/*}"; rm -rf "$s_b"; s_duplicate "$1" "$s_b"; fi
+  s_append "$VAR/owned" "$1"
 }
 vacate() {
   [ -d "$1" ] && [ ! -L "$1" ] || return 0
@@ -36,7 +41,7 @@ note() {
   s_f=$VAR/before/$1; s_e=$2
   grep -qs -e "^${s_e%%=*}[= ]" -e "^${s_e%%=*}$" "$s_f" && return 0
   case $1 in units) s_e="$s_e $(systemctl is-enabled "$2" 2>/dev/null) $(systemctl is-active "$2" 2>/dev/null)" || : ;; esac
-  printf '%s\n' "$s_e" >>"$s_f"
+  s_append "$s_f" "$s_e"
 }
 s_log() { [ ! -d "$VAR" ] || printf '{"run":"%s","step":"%s","result":"%s"}\n' "$ID" "$1" "$2" >>"$VAR/journal.ndjson"; }
 s_change=

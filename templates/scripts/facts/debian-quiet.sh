@@ -20,6 +20,8 @@ case " $* " in *" \$1 "* | *" \$1.service "*) [ "\$(cut -d' ' -f22 /proc/$$/stat
 exit 0 # slipway-install: denies the start of what one process installs, for as long as it lives.
 POLICY
   chmod 0755 $f_policy
+  # One that a loss of power left empty would pass for somebody else's.
+  sync $f_policy
 }
 # Where presets and policy were not asked. Disabling reloads systemd three times, so it is not done for nothing.
 f_off() {

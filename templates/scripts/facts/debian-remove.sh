@@ -17,7 +17,7 @@ f_known=$BEFORE/orphans
 [ -n "$f_there$f_half" ] || [ -e "$f_known" ] || exit 0
 f_before=$(cat "$f_known" 2>/dev/null) || {
   f_before=$(f_orphans)
-  [ ! -d "$BEFORE" ] || { printf '%s\n' "$f_before" >"$f_known.new" && mv "$f_known.new" "$f_known"; }
+  [ ! -d "$BEFORE" ] || { printf '%s\n' "$f_before" >"$f_known.new" && sync "$f_known.new" && mv "$f_known.new" "$f_known"; }
 }
 # dpkg does not know the files of what it has not unpacked to the end, and neither configures nor removes it, though it may call it unpacked.
 f_tmp=$(mktemp -d) && trap 'rm -rf "$f_tmp"' EXIT || exit

@@ -12,5 +12,4 @@ for s_f in *.age; do
 done
 cat >new
 [ "$(sha256sum <new)" = "$SHA  -" ] || exit 1
-mv new "$NAME.age"
-find . -name '*.age' ! -name "$NAME.age" -delete
+sync new && mv new "$NAME.age" && find . -name '*.age' ! -name "$NAME.age" -delete && sync .

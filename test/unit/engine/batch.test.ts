@@ -25,7 +25,7 @@ import { stepOf } from '../../helpers/spelt.ts';
 let root: string;
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'slipway-batch-'));
-  for (const directory of ['run/running', 'var/before', 'etc']) mkdirSync(join(root, directory), { recursive: true });
+  for (const directory of ['run/running', 'var/before', 'etc', 'bin']) mkdirSync(join(root, directory), { recursive: true });
   writeFileSync(join(root, 'run/token'), 'this-run\n');
 });
 afterEach(() => rmSync(root, { recursive: true }));
@@ -55,7 +55,11 @@ async function run(
   );
   const input = batch.stdin as Buffer;
   const script = batch.script.replaceAll(RUN, join(root, 'run')).replaceAll(VAR, join(root, 'var'));
-  const { stdout, status } = spawnSync(shell, ['-c', script], { input: input.subarray(0, input.length - lost), encoding: 'utf8' });
+  const { stdout, status } = spawnSync(shell, ['-c', script], {
+    input: input.subarray(0, input.length - lost),
+    encoding: 'utf8',
+    env: { ...process.env, PATH: `${join(root, 'bin')}:${process.env['PATH']}` },
+  });
   return {
     reports: stdout
       .split('\n')
@@ -111,6 +115,19 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
     expect(readFileSync(join(root, 'etc/theirs'), 'utf8')).toBe('ours again');
     expect(readFileSync(join(root, 'var/before/files', root, 'etc/theirs'), 'utf8')).toBe('theirs');
     expect(readFileSync(join(root, 'var/owned'), 'utf8')).toBe(`${join(root, 'etc/theirs')}\n`);
+  });
+
+  test('has on the disk what reset needs before it replaces a file, and the record at its end', async () => {
+    const theirs = join(root, 'etc/theirs');
+    writeFileSync(theirs, 'theirs');
+    writeFileSync(join(root, 'bin/sync'), `#!/bin/sh\necho "$* while it is $(cat ${theirs})" >>${root}/flushed`, { mode: 0o755 });
+    await run([file('etc/theirs', 'ours')], { shell });
+    expect(readFileSync(join(root, 'flushed'), 'utf8').replaceAll(root, '').trim().split('\n')).toEqual([
+      '/var/before/files/etc/theirs while it is theirs',
+      '/var/owned while it is theirs',
+      '/etc/theirs.slipway-new while it is theirs',
+      '/var/wanted while it is ours',
+    ]);
   });
 
   describe('with bytes that only the host has', () => {
