@@ -50,6 +50,8 @@ export const deliverArtifacts: Phase<Context> = {
               : system.installCommand(names, { refresh: false, archives: OPT }),
           },
           ...(fromBundle ? { needs: [deliveryStep(host, bundled.name)] } : {}),
+          // Only that it is there is wanted; its record is also of how it came, which changes with Slipway and with the source.
+          drift: true,
           lane: 'packages',
         };
       });

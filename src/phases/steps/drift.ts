@@ -24,8 +24,7 @@ export function isDrift(context: Context): (step: Desired) => boolean {
     const recorded = context.states[step.host]?.recorded ?? {};
     const whole = [kubelet, etcd].some((component) => unitStep({ name: step.host }, component) in recorded);
     if (!whole) return false;
-    // Of a package only that it is there is wanted; its record is also of how it came, which changes with Slipway and with the source.
-    if (step.drift || step.action.kind === 'package') return true;
+    if (step.drift) return true;
     const before = recorded[step.id];
     if (before === undefined) return lasting.includes(step.action.kind);
     return isRecordOf(before, step);
