@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { packageRoot } from '../../src/base/package-root.ts';
-import { labExec } from '../../src/lab/index.ts';
+import { labExec, powerOff, powerOn } from '../../src/lab/index.ts';
 import { requireHost, requireRecord } from '../../src/lab/record.ts';
 import { onHost } from '../../src/lab/ssh.ts';
 import { documentIn } from './documents.ts';
@@ -77,6 +77,12 @@ export const labName = (name: string): string => `t-${name}-${createHash('sha256
 export async function testLab(name: string, { hosts = 3, controlPlanes = 1, flags = [], env = {} }: TestLabOptions = {}): Promise<TestLab> {
   const size = ['--hosts', String(hosts), '--control-planes', String(controlPlanes)];
   return labWith(labName(name), [...size, ...flags], env);
+}
+
+/** All of them are without power before the first has it again. */
+export async function losePower({ name }: Pick<TestLab, 'name'>, ...hosts: readonly string[]): Promise<void> {
+  for (const host of hosts) await powerOff({ name, host });
+  for (const host of hosts) await powerOn({ name, host });
 }
 
 /** For the table at the end of a run. */

@@ -5,14 +5,13 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { ETCDCTL } from '../../src/components/etcd.ts';
 import { KUBELET_IDENTITY } from '../../src/components/kubelet.ts';
 import { KUBECTL, PKI } from '../../src/components/topology.ts';
-import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { parseInventory } from '../../src/pki/inventory.ts';
 import { isSecret, stageOf, type Rotatable, type Stage } from '../../src/pki/rotation.ts';
 import { installClient, MODES, startClients } from '../helpers/api-client.ts';
 import { killedAt } from '../helpers/apply.ts';
 import { company } from '../helpers/company.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
-import { slipwayIn, testLab, type TestLab } from '../helpers/lab.ts';
+import { losePower, slipwayIn, testLab, type TestLab } from '../helpers/lab.ts';
 
 const hosts = ['cp-1', 'cp-2', 'cp-3', 'w-1'];
 /** When every unit of ours was started. */
@@ -64,8 +63,7 @@ describe('the certificates of a cluster', () => {
 
   test('that have all ended while it was switched off are renewed, and it is back', async () => {
     await issuedAgo(366);
-    for (const host of hosts) await powerOff({ name: lab.name, host });
-    for (const host of hosts) await powerOn({ name: lab.name, host });
+    await losePower(lab, ...hosts);
     const { stdout } = await lab.slipway('certs', 'status', '-o', 'json');
     const { certificates } = JSON.parse(stdout) as { certificates: { host: string; days: number }[] };
     expect(certificates.filter(({ host, days }) => host !== 'operator' && days >= 0)).toEqual([]);

@@ -1,8 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { KUBECTL } from '../../src/components/topology.ts';
-import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { difference } from '../helpers/fingerprint.ts';
-import { testLab, type TestLab } from '../helpers/lab.ts';
+import { losePower, testLab, type TestLab } from '../helpers/lab.ts';
 
 /** A container of docker's own, from what the host has. */
 const CONTAINER = `docker image inspect own >/dev/null 2>&1 || tar -chf - -C / bin/sleep $(ldd /bin/sleep | grep -o '/[^ ]*') | docker import - own >/dev/null
@@ -51,8 +50,7 @@ describe('a host with docker, which drops what it does not forward itself', () =
   test('is so after docker was restarted, and after a loss of power', async () => {
     await lab.on('w-1', 'systemctl restart docker');
     await lab.ok('verify');
-    await powerOff({ name: lab.name, host: 'w-1' });
-    await powerOn({ name: lab.name, host: 'w-1' });
+    await losePower(lab, 'w-1');
     await lab.ok('verify');
     // Where docker finds forwarding switched on, it leaves the policy alone: a node forwards from the moment it boots.
     expect(difference(before, await lab.on('w-1', RULES)).filter((line) => line.startsWith('-'))).toEqual(['- :FORWARD DROP']);

@@ -3,9 +3,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { ETCDCTL } from '../../src/components/etcd.ts';
 import { etcdStore } from '../../src/components/flanneld.ts';
-import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { statusOf } from '../helpers/worker-credentials.ts';
-import { testLab, type TestLab } from '../helpers/lab.ts';
+import { losePower, testLab, type TestLab } from '../helpers/lab.ts';
 
 let lab: TestLab;
 let clusterFile: string;
@@ -22,8 +21,7 @@ const leases = (): Promise<string> => lab.on('cp-1', `${ETCDCTL} get --prefix --
 
 test('flannel keeps its leases in etcd: a verified cluster that survives a loss of power, and has nothing to do', async () => {
   await lab.ok('apply', '--yes');
-  for (const host of ['cp-1', 'w-1', 'w-2']) await powerOff({ name: lab.name, host });
-  for (const host of ['cp-1', 'w-1', 'w-2']) await powerOn({ name: lab.name, host });
+  await losePower(lab, 'cp-1', 'w-1', 'w-2');
   await lab.ok('verify');
   expect((await lab.slipway('plan', '--detailed-exitcode')).exitCode).toBe(0);
   expect(await leases()).toBe('3');

@@ -2,10 +2,9 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, expect, test } from '@jest/globals';
 import { image } from '../../src/lab/image.ts';
-import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { accelerator } from '../../src/lab/vm.ts';
 import { well } from '../helpers/installed-lab.ts';
-import { testLab, type TestLab } from '../helpers/lab.ts';
+import { losePower, testLab, type TestLab } from '../helpers/lab.ts';
 
 // Containers have this machine's kernel, whatever that lacks; virtual machines have Debian's, which has all of it.
 
@@ -20,16 +19,11 @@ async function hosts(flags: string[]): Promise<(network: string) => Promise<void
   return (network) => writeFile(file, `${text.trimEnd()}\n  network: { ${network} }\n`);
 }
 
-async function losePower(...names: string[]): Promise<void> {
-  for (const host of names) await powerOff({ name: lab.name, host });
-  for (const host of names) await powerOn({ name: lab.name, host });
-}
-
 async function wholeLife(network: string, flags: string[] = []): Promise<void> {
   const write = await hosts(flags);
   await write(network);
   await lab.ok('apply', '--yes');
-  await losePower('cp-1', 'w-1');
+  await losePower(lab, 'cp-1', 'w-1');
   await lab.ok('apply', '--yes');
   await lab.ok('verify');
   await lab.ok('reset', '--confirm', lab.name);
@@ -55,7 +49,7 @@ test('a worker with ipvs is verified, survives a loss of power, changes to iptab
   const service = "grep -c '^TCP *0A600001:01BB' /proc/net/ip_vs || :";
   expect(await lab.on('w-1', service)).toBe('1');
 
-  await losePower('w-1');
+  await losePower(lab, 'w-1');
   await lab.on('w-1', 'timeout 600 systemctl is-system-running --wait');
   await well(lab);
   expect(await lab.on('w-1', service)).toBe('1');

@@ -4,10 +4,9 @@ import { sh } from '../../src/base/quote.ts';
 import { scriptOf } from '../../src/base/scripts.ts';
 import { STATE_COPIES } from '../../src/components/backup.ts';
 import { VAR } from '../../src/engine/state.ts';
-import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { difference, FINGERPRINT } from '../helpers/fingerprint.ts';
 import { well } from '../helpers/installed-lab.ts';
-import { testLab, type TestLab } from '../helpers/lab.ts';
+import { losePower, testLab, type TestLab } from '../helpers/lab.ts';
 
 /** The worst that a kernel may do, for as long as the test needs: until the next boot it writes to the disk only what somebody flushes. */
 const LAZY = `sync
@@ -30,9 +29,8 @@ describe('a virtual machine that loses its power as soon as a run has ended', ()
   });
   afterAll(() => lab.down());
 
-  async function losePower(): Promise<void> {
-    await powerOff({ name: lab.name, host: 'w-1' });
-    await powerOn({ name: lab.name, host: 'w-1' });
+  async function bootAfterLoss(): Promise<void> {
+    await losePower(lab, 'w-1');
     await lab.on('w-1', 'timeout 600 systemctl is-system-running --wait || :');
   }
 
@@ -41,7 +39,7 @@ describe('a virtual machine that loses its power as soon as a run has ended', ()
     await lab.ok('apply', '--yes');
     const kept = await lab.on('w-1', KEPT);
     expect(kept).toContain(`/before/files${THEIRS}`);
-    await losePower();
+    await bootAfterLoss();
     expect(difference(kept, await lab.on('w-1', KEPT))).toEqual([]);
   });
 
@@ -55,14 +53,14 @@ describe('a virtual machine that loses its power as soon as a run has ended', ()
     const script = scriptOf('verbs/copy-state', { KNOWN: '', PLACE: STATE_COPIES, NAME: 'copy', SHA: sha256Of('sealed') });
     await lab.on('w-1', LAZY);
     await lab.on('w-1', sh`printf sealed | sh -c ${script}`);
-    await losePower();
+    await bootAfterLoss();
     expect(await lab.on('w-1', `cat ${STATE_COPIES}/copy.age`)).toBe('sealed');
   });
 
   test('stays given back', async () => {
     await lab.on('w-1', LAZY);
     await lab.ok('reset', '--confirm', lab.name);
-    await losePower();
+    await bootAfterLoss();
     expect(difference(found, await lab.on('w-1', FINGERPRINT))).toEqual([]);
   });
 });

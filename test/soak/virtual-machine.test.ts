@@ -1,10 +1,9 @@
 import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { difference, FINGERPRINT } from '../helpers/fingerprint.ts';
 import { well } from '../helpers/installed-lab.ts';
-import { testLab, type TestLab } from '../helpers/lab.ts';
+import { losePower, testLab, type TestLab } from '../helpers/lab.ts';
 import { gateStartedPods } from '../helpers/scenarios.ts';
 
 /** What only a host with a kernel of its own shows: modules that are loaded, control groups of systemd, settings that somebody must make at each boot. */
@@ -72,8 +71,7 @@ describe('a cluster with a node that is a virtual machine', () => {
 
   test('is whole again after the machine has lost its power', async () => {
     const boot = await lab.on('w-1', 'cat /proc/sys/kernel/random/boot_id');
-    await powerOff({ name: lab.name, host: 'w-1' });
-    await powerOn({ name: lab.name, host: 'w-1' });
+    await losePower(lab, 'w-1');
     expect(await lab.on('w-1', 'cat /proc/sys/kernel/random/boot_id')).not.toBe(boot);
     await lab.on('w-1', 'timeout 600 systemctl is-system-running --wait');
     await well(lab);
