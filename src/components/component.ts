@@ -54,6 +54,8 @@ export interface Leaves {
   chains?: readonly string[];
   /** Its tables in nftables, for IPv4 and IPv6. */
   tables?: readonly string[];
+  /** Directories in which all that was not there before is its own, whatever else they had: a disk of their own has `lost+found`. */
+  data?: readonly string[];
   /** Where it mounts, as patterns of the shell. */
   mounts?: readonly string[];
   /** Addresses of the host's loopback. */

@@ -58,6 +58,7 @@ export const containerd: Component = {
   leaves: {
     links: ['cni0'],
     chains: ['CNI'],
+    data: [usual.root, beside.root],
     mounts: [
       '/run/netns/cni-*',
       ...[usual, beside].flatMap(({ state }) => [`${state}/io.containerd.*/k8s.io/*`, `${state}/io.containerd.grpc.v1.cri/*`]),

@@ -24,6 +24,7 @@ export const etcd: Component = {
   rollout: 'one-by-one',
   ownedPaths: ['/etc/etcd', '/usr/lib/systemd/system/etcd.service', ...Object.values(DEFRAG)],
   sharedPaths: [DATA],
+  leaves: { data: [DATA] },
   declare({ cluster, host, facts }) {
     const address = nodeAddress(host);
     const members = etcdMembers(cluster);

@@ -40,7 +40,7 @@ export const kubelet: Component = {
   rollout: 'batches',
   ownedPaths: ['/var/lib/kubelet/config.yaml', DROP_INS, `${UNITS}/kubelet.service`, `${LOGIND}/slipway.conf`],
   sharedPaths: ['/var/lib/kubelet'],
-  leaves: { chains: ['KUBE'], mounts: ['/var/lib/kubelet/*'] },
+  leaves: { chains: ['KUBE'], data: ['/var/lib/kubelet', '/var/log/pods'], mounts: ['/var/lib/kubelet/*'] },
   declare({ cluster, host, facts, versions }) {
     const runtime = containerdPlace(facts);
     const cached = hasDnsCache(cluster);

@@ -32,7 +32,8 @@ async function lookAt(open: OpenCluster, { context, host }: { context: Context; 
     return { [`${host.name}/unread.txt`]: `${context.unread?.find((each) => each.host.name === host.name)?.error.message ?? ''}\n` };
   const units = declarations(context, host).flatMap(({ declaration: { unit } }) => (unit === undefined ? [] : [unit.name]));
   const looks = {
-    host: 'uname -a; cat /etc/os-release; timedatectl; uptime; free -m; df -hT; df -i; swapon --show; journalctl --no-pager -k -n 300',
+    // df comes last: it waits for ever for a volume whose server is gone, which the kernel's log tells of.
+    host: 'uname -a; cat /etc/os-release; timedatectl; uptime; free -m; swapon --show; journalctl --no-pager -k -n 300; df -lhT; df -li',
     network:
       'cat /etc/resolv.conf; ip address; ip route show table all; ss -lntup; iptables-save | head -n 3000; nft list ruleset | head -n 3000',
     units: sh`systemctl --no-pager --lines=0 status ${units}; systemctl --no-pager --failed`,

@@ -19,6 +19,34 @@ sysctl -qw kernel.panic=3 net.ipv4.ip_forward=0`;
 /** Waits until dpkg is between unpacking and the end. */
 const UNPACKED = `until dpkg-query -W -f '\${Package} \${db:Status-Status}\\n' | grep -qe unpacked -e 'haproxy installed'; do :; done`;
 
+/** Disks of their own as mkfs leaves them, and a file that the kubelet is to find. */
+const PREPARED = `for d in /var/lib/etcd /var/lib/containerd /var/lib/slipway /opt/slipway; do mkdir -p $d/lost+found && mount --bind $d $d || exit; done
+mkdir -p /var/lib/kubelet/seccomp && echo '{}' >/var/lib/kubelet/seccomp/mine.json`;
+
+/** Outside what a fingerprint looks at. */
+const DATA = '/var/tmp/data';
+
+/**
+ * What storage drivers and administrators mount while a cluster runs. All of it is of the file system that our directories are on, where `rm --one-file-system`
+ * sees no border; but the last, which is as an NFS volume whose server is gone: who asks it anything waits for ever.
+ */
+const MOUNTS = `set -e
+at() { mkdir -p "$1" "$2" && mount --bind "$1" "$2"; }
+at ${DATA}/volume /var/lib/kubelet/plugins/local/volume && echo kept >${DATA}/volume/file
+at /var/lib/kubelet/plugins/local /var/lib/kubelet/plugins/peer && at ${DATA}/volume /var/lib/kubelet/plugins/local/twice
+at ${DATA}/theirs '/var/lib/containerd/of others/mounted 1' && echo kept >${DATA}/theirs/file
+cp -a /etc/kubernetes ${DATA}/moved && at ${DATA}/moved /etc/kubernetes
+mkdir -p /var/lib/kubelet/plugins/dead && exec 5<>/dev/fuse
+mount -i -t fuse -o fd=5,rootmode=40000,user_id=0,group_id=0 dead /var/lib/kubelet/plugins/dead
+setsid sleep infinity </dev/null >/dev/null 2>&1 & echo $! >${DATA}.pid`;
+
+/** Prints what is left of the data, and takes the administrator's mounts away. */
+const UNMOUNT = `set -e
+find ${DATA} /var/lib/containerd -type f | sort
+umount '/var/lib/containerd/of others/mounted 1' /etc/kubernetes
+rm -r ${DATA} /var/lib/containerd /etc/kubernetes
+kill $(cat ${DATA}.pid)`;
+
 describe('reset', () => {
   let lab: TestLab;
   let before: Record<string, string>;
@@ -31,6 +59,7 @@ describe('reset', () => {
       `${await readFile(file, 'utf8')}  network: { nodeCidrMaskSize: 25 }\n  addons: { coredns: { nodeLocalCache: true } }\n`,
     );
     await lab.everywhere(OWN);
+    await lab.on('cp-1', PREPARED);
     before = await lab.everywhere(FINGERPRINT);
   });
   afterAll(() => lab.down());
@@ -56,8 +85,14 @@ describe('reset', () => {
     expect(unconfirmed.stderr).toContain(`--confirm ${lab.name}`);
     const misnamed = await lab.slipway('reset', '--confirm', 'another');
     expect(misnamed.exitCode).toBe(3);
+    await lab.on('w-1', MOUNTS);
     const { stderr } = await lab.ok('reset', '--confirm', lab.name);
     expect(stderr).toContain('the hosts are as they were found');
+    expect((await lab.on('w-1', UNMOUNT)).split('\n')).toEqual([
+      '/var/lib/containerd/of others/mounted 1/file',
+      `${DATA}/theirs/file`,
+      `${DATA}/volume/file`,
+    ]);
     expect(await lab.on('w-1', `find /etc/containerd -type f; rm -r /etc/containerd`)).toBe(`${mirror}/hosts.toml`);
     expect(await changes()).toEqual(none);
   });

@@ -1,5 +1,4 @@
-import { dirname } from 'node:path';
-import { quote, type Shell } from '../../base/quote.ts';
+import type { Shell } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import type { Leaves } from '../../components/component.ts';
 import { components } from '../../components/index.ts';
@@ -16,10 +15,11 @@ function left(kind: keyof Leaves, between = ' '): Shell {
   return [...new Set(components.flatMap(({ leaves }) => leaves?.[kind] ?? []))].join(between);
 }
 
-/** Whether anything of ours is there, and the packages that were installed. */
+/** Whether anything of ours is there, and the packages that were installed. A file system that is mounted for our programs is not ours. */
 export const OURS_PROBE = {
   name: 'ours',
-  script: `ls -d ${VAR}/owned ${OPT} 2>/dev/null | sed 's/^/path /'; sed 's/^/package /' ${VAR}/before/packages 2>/dev/null`,
+  script: `{ ls -d ${VAR}/owned; find -H ${OPT} -mindepth 1 ! -name lost+found -printf '%H\\n' -quit; } 2>/dev/null | sed 's/^/path /'
+sed 's/^/package /' ${VAR}/before/packages 2>/dev/null`,
 };
 
 /** All units at once but etcd, without which the API server would not end for a minute and a half. */
@@ -30,8 +30,15 @@ for s_u in "$(echo "$s_units" | grep -vx etcd.service)" "$(echo "$s_units" | gre
   [ -z "$s_u" ] || systemctl stop $s_u 2>/dev/null || :
 done`;
 
+/** Defines a function that tells whether its argument matches one of these patterns. */
+const matches = (name: string, patterns: Shell): Shell => `${name}() { case $1 in ${patterns}) ;; *) return 1 ;; esac; }`;
+
+/** Prints the mount points, and asks none of them anything. proc(5) has the escapes. */
+const MOUNTS: Shell = String.raw`s_mounts() { cut -d ' ' -f 2 /proc/self/mounts | sed 's/\\040/ /g; s/\\011/\t/g; s/\\134/\\/g'; }`;
+
 /** Containers outlive their runtime. */
-export const endContainers = `s_is_mount() { case $1 in ${left('mounts', ' | ')}) ;; *) return 1 ;; esac; }
+export const endContainers = `${matches('s_is_mount', left('mounts', ' | '))}
+${MOUNTS}
 ${scriptOf('phases/reset/end-containers', { OPT })}`;
 
 /** Links, routes and rules of flannel, kube-proxy, the kubelet, CNI plugins and ours. */
@@ -45,11 +52,13 @@ export const undoNetwork = (podCidr: string): Shell =>
 const open: Shell = components.flatMap(({ openPaths = [] }) => openPaths.flatMap((path) => [path, `${path}/*`])).join(' | ');
 
 /** Every path as it was. */
-export const restoreFiles = `s_is_open() { case $1 in ${open}) ;; *) return 1 ;; esac; }
+export const restoreFiles = `${matches('s_is_open', open)}
+${matches('s_is_data', left('data', ' | '))}
+${MOUNTS}
 ${scriptOf('phases/reset/restore-files', { VAR, OPT })}`;
 
 /** Users, kernel parameters and modules, and units of others. */
 export const restoreSystem = scriptOf('phases/reset/restore-system', { VAR });
 
-/** Last, when all that was given back is on the disks: from here on nothing tells that we were there. The run's lock leaves the rest when it ends. */
-export const forget = `sync; rm -rf ${VAR}; sync ${quote(dirname(VAR))}`;
+/** Last: the record itself. */
+export const forget = scriptOf('phases/reset/forget', { VAR });

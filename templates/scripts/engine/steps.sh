@@ -27,7 +27,7 @@ own() {
   case $1 in "$OPT" | "$OPT"/*) s_append "$VAR/owned" "$1"; return 0 ;; esac
   if [ -d "$1" ] && [ ! -L "$1" ]; then
     s_append "$VAR/before/directories" "$(stat -c '%a %u:%g' "$1") $1"
-    [ -n "$(ls -A "$1")" ] || s_append "$VAR/before/empty" "$1"
+    if [ -z "$(ls -A "$1")" ]; then s_append "$VAR/before/empty" "$1"; else s_append "$VAR/before/entries" "$(find "$1/" -maxdepth 1)"; fi
   elif [ -e "$1" ] || [ -L "$1" ]; then s_b="$VAR/before/files$1"; mkdir -p "${s_b%/*}"; rm -rf "$s_b"; s_duplicate "$1" "$s_b"; fi
   s_append "$VAR/owned" "$1"
 }
@@ -43,7 +43,7 @@ note() {
   case $1 in units) s_e="$s_e $(systemctl is-enabled "$2" 2>/dev/null) $(systemctl is-active "$2" 2>/dev/null)" || : ;; esac
   s_append "$s_f" "$s_e"
 }
-s_log() { [ ! -d "$VAR" ] || printf '{"run":"%s","step":"%s","result":"%s"}\n' "$ID" "$1" "$2" >>"$VAR/journal.ndjson"; }
+s_log() { [ ! -d "$VAR/before" ] || printf '{"run":"%s","step":"%s","result":"%s"}\n' "$ID" "$1" "$2" >>"$VAR/journal.ndjson"; }
 s_change=
 s_unless_stopped() { [ ! -e "$RUN/stop" ] || { s_report stopped "$1"; exit 0; }; }
 s_begin() {
@@ -53,6 +53,6 @@ s_begin() {
 s_end() {
   [ "$2" = 0 ] || { s_log "$3" failed; [ -z "$s_change" ] || s_undo "$1"; s_report failed "$1"; exit 0; }
   [ -z "$s_change" ] || s_recall "$1" "$3"
-  [ ! -d "$VAR" ] || printf '%s %s\n' "$4" "$3" >>"$RECORD"
+  [ ! -d "$VAR/before" ] || printf '%s %s\n' "$4" "$3" >>"$RECORD"
   s_log "$3" done; s_report done "$1"
 }

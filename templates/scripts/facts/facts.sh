@@ -19,8 +19,8 @@ kubelet kubeadm firewall-cmd ufw setenforce'
 # Names of our units; drop-ins for them count too, because they would change ours.
 f_units='etcd kube-apiserver kube-controller-manager kube-scheduler containerd kubelet kube-proxy flanneld'
 # What an installation of each kind leaves behind, as paths that only it makes. Our own (slipway) tell a host of ours from one that is somebody else's;
-# those of kubernetes are ours too, once we have been there.
-f_traces='slipway /var/lib/slipway /opt/slipway
+# those of kubernetes are ours too, once we have been there. Our two directories tell nothing by being there: they may be mount points.
+f_traces='slipway /var/lib/slipway/owned /opt/slipway/bin
 kubeadm /etc/kubernetes/manifests/kube-apiserver.yaml /etc/kubernetes/manifests/etcd.yaml /var/lib/kubelet/kubeadm-flags.env
 kubernetes /etc/kubernetes/admin.conf /etc/kubernetes/kubelet.conf /etc/kubernetes/pki /var/lib/etcd/member /var/lib/kubelet/pki
 k3s /etc/rancher/k3s /var/lib/rancher/k3s /usr/local/bin/k3s

@@ -1,5 +1,5 @@
 # Ends what is left of pods: containers outlive their runtime, with their processes, mounts, network namespaces and cgroups. `s_is_mount` tells whether a path is
-# where one of ours may be mounted, and is defined ahead of it. OPT is where our programs are.
+# where one of ours may be mounted, and `s_mounts` prints all that are mounted; both are defined ahead of it. OPT is where our programs are.
 
 s_left() {
   find /proc -maxdepth 2 -name exe -lname "$OPT/*" -printf '%h\n' 2>/dev/null | sed 's|^/proc/||'
@@ -8,14 +8,23 @@ s_left() {
 s_n=0
 while s_pids=$(s_left | sort -u) && [ -n "$s_pids" ]; do
   s_n=$((s_n + 1))
-  [ $s_n -lt 300 ] || { echo "processes of pods do not end:"; ps -o pid=,args= -p "$(echo $s_pids | tr ' ' ,)"; exit 1; }
+  if [ $s_n -ge 300 ]; then
+    ps -o pid,comm,stat,wchan:32 -p "$(echo $s_pids | tr ' ' ,)" || :
+    echo 'these processes of pods do not end, as when they wait for storage that is gone: reboot the host, where nothing of the cluster starts any more'
+    exit 1
+  fi
   kill -9 $s_pids 2>/dev/null || :
   sleep 0.1
 done
-# A pod's volume may be mounted below another one.
-awk '{ print $2 }' /proc/self/mounts | sort -r | while read -r s_m; do
-  s_is_mount "$s_m" || continue
-  s_m=$(printf %b "$s_m"); umount "$s_m" 2>/dev/null || umount -l "$s_m" || exit 1
+# The server of a volume may be gone, or have been one of these pods. So nothing is asked of a volume (-c, -i), it is detached even so (-l), and what it still has to
+# write is waited for only so long: such an umount may never end, and must not hold the run's lock (8). Mounts go along with their parents and peers, or lie
+# over each other: the table tells what is left, not exit codes.
+s_volumes() { s_mounts | while IFS= read -r s_m; do ! s_is_mount "$s_m" || printf '%s\n' "$s_m"; done; }
+s_last=
+while s_now=$(s_volumes) && [ -n "$s_now" ]; do
+  [ "$s_now" != "$s_last" ] || { printf 'these cannot be unmounted:\n%s\n' "$s_now"; exit 1; }
+  s_last=$s_now
+  printf '%s\n' "$s_now" | timeout 30 xargs -d '\n' -n 1 -P 0 umount -cil >/dev/null 2>&1 8>&- || :
 done
 rm -f /run/netns/cni-*
 # Shims have their sockets here whatever containerd they are of; nobody listens any more on those of ours.

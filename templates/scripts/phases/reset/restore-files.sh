@@ -1,26 +1,43 @@
-# Makes every path that we wrote as it was: contents, mode and owner, or gone. What lies on other file systems below is left alone. VAR has the record: `owned` are
-# all of them, and `before` has what was there. OPT is where our programs are. `s_is_open` tells whether files of others stay in a directory, and is defined ahead of it.
+# Makes every path that we wrote as it was: contents, mode and owner, or gone. What others have mounted below is left alone. VAR has the record: `owned` are
+# all of them, and `before` has what was there. OPT is where our programs are.
+#
+# Defined ahead of it: `s_is_open` tells whether files of others stay in a directory, `s_is_data` whether all that is new in it is of our daemons, and `s_mounts`
+# prints the mount points.
 
 s_before=$VAR/before
-s_open() { [ -d "$1" ] && [ ! -L "$1" ] && s_is_open "$1"; }
+s_directory() { [ -d "$1" ] && [ ! -L "$1" ]; }
+s_open() { s_directory "$1" && s_is_open "$1"; }
 s_was() { while read -r s_mode s_owner s_path; do [ "$s_path" = "$1" ] && return; done 2>/dev/null <"$s_before/directories"; }
+s_listed() { grep -qsxF -e "$2" "$s_before/$1"; }
+
+# A bind mount may be of the same file system: rm would see no border, and delete what is behind it. A directory of ours that is a mount point itself is cleared.
+s_mounted="|$(s_mounts | tr '\n' '|')"
+s_remove() { case $s_mounted in *"|$1|"* | *"|$1/"*) s_clear "$1" ;; *) rm -rf --one-file-system -- "$1" ;; esac; }
+s_clear() {
+  s_directory "$1" || return 0
+  for s_e in "$1"/* "$1"/.[!.]* "$1"/..?*; do
+    case $s_mounted in *"|$s_e|"*) continue ;; esac
+    [ "${s_e##*/}" = lost+found ] || s_listed entries "$s_e" || s_remove "$s_e"
+  done
+}
+
 sort -ru "$VAR/owned" 2>/dev/null | while read -r s_p; do
   case $s_p in "$VAR" | "$VAR"/* | "$OPT"/*) continue ;; /*/*) ;; *) continue ;; esac
   # Half a file, where the power went while it was written.
   rm -f "$s_p.slipway-new"
   if [ -e "$s_before/files$s_p" ] || [ -L "$s_before/files$s_p" ]; then
-    rm -rf --one-file-system -- "$s_p"
+    s_remove "$s_p"
     mkdir -p "${s_p%/*}"
     cp -a "$s_before/files$s_p" "$s_p"
   elif s_was "$s_p"; then
-    if ! s_open "$s_p" && grep -qsxF -e "$s_p" "$s_before/empty"; then find "$s_p" -xdev -mindepth 1 -delete; fi
+    if ! s_open "$s_p" && s_listed empty "$s_p" || { s_is_data "$s_p" && s_listed entries "$s_p/"; }; then s_clear "$s_p"; fi
     [ ! -d "$s_p" ] || { chown "$s_owner" "$s_p"; chmod "$s_mode" "$s_p"; }
   elif s_open "$s_p"; then
     rmdir "$s_p" 2>/dev/null || :
   else
-    rm -rf --one-file-system -- "$s_p"
+    s_remove "$s_p"
   fi
 done
 # Directories of others that we were the first to need: others may have come since.
 for s_p in $(cat "$s_before/made" 2>/dev/null); do rmdir "$s_p" 2>/dev/null || :; done
-rm -rf --one-file-system "$OPT"
+s_remove "$OPT"
