@@ -2,6 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { keptImage } from '../../src/artifacts/catalogue.ts';
+import { sha256Of } from '../../src/base/digest.ts';
 import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import type { ClusterStatus } from '../../src/verbs/status.ts';
 import type { StampedEvent } from '../../src/engine/events.ts';
@@ -27,6 +28,22 @@ function pods(node: string): string {
     '{ apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: { name: held }, spec: { minAvailable: 1, selector: { matchExpressions: [{ key: app, operator: In, values: [held] }] } } }',
     `{ apiVersion: v1, kind: Pod, metadata: { name: bare }, spec: ${spec} }`,
   ].join('\n---\n');
+}
+
+/** Has a volume attached to a node, as a driver of CSI would. Its pod waits for the mount, which nobody makes. */
+async function attachVolume(lab: TestLab, node: string): Promise<void> {
+  const room = "storageClassName: '', accessModes: [ReadWriteOnce]";
+  const objects = [
+    `{ apiVersion: v1, kind: PersistentVolume, metadata: { name: disk }, spec: { ${room}, capacity: { storage: 1Gi }, csi: { driver: disks.example.com, volumeHandle: one } } }`,
+    `{ apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: disk }, spec: { ${room}, volumeName: disk, resources: { requests: { storage: 1Gi } } } }`,
+    `{ apiVersion: v1, kind: Pod, metadata: { name: stored }, spec: { nodeName: ${node}, containers: [{ name: pause, image: '${keptImage('image-pause')}', volumeMounts: [{ name: disk, mountPath: /disk }] }], volumes: [{ name: disk, persistentVolumeClaim: { claimName: disk } }] } }`,
+  ];
+  await lab.kubectl(`apply -f - <<'END'\n${objects.join('\n---\n')}\nEND`);
+  const attachment = `csi-${sha256Of(`onedisks.example.com${node}`)}`;
+  await lab.kubectl(`wait --for=create volumeattachment ${attachment} --timeout=120s`);
+  await lab.kubectl(`patch volumeattachment ${attachment} --subresource=status --type=merge -p '{"status":{"attached":true}}'`);
+  for (const field of ['volumesAttached', 'volumesInUse'])
+    await lab.kubectl(`wait node ${node} --for=jsonpath='{.status.${field}[0]}' --timeout=120s`);
 }
 
 /** What all control planes at once would be: most requests fail, for a minute and a half. A connection that ends with its server, and a machine that is slow for a moment, are none. */
@@ -95,6 +112,7 @@ describe('a cluster of one control plane and one worker', () => {
   test('gets a worker that is not in its file, through one control plane, while another worker is dead, by the command that was killed before', async () => {
     // DNS outlives the worker: each node has a pod of it, and nobody asks that of the worker any more.
     await lab.kubectl('-n kube-system rollout status deployment coredns --timeout=60s');
+    await attachVolume(lab, 'w-1');
     await lab.kubectl('cordon w-1');
     await lab.kubectl('-n kube-system delete pods -l k8s-app=kube-dns --field-selector spec.nodeName=w-1');
     await powerOff({ name: lab.name, host: 'w-1' });
@@ -130,6 +148,8 @@ describe('a cluster of one control plane and one worker', () => {
     expect([exitCode, stderr]).toEqual([4, expect.stringContaining('when it is gone for ever: slipway remove w-1 --dead')]);
     expect(await touched(lab.slipway('remove', 'w-1', '--dead', '--yes', '--events', '-'))).toEqual(['cp-1']);
     expect(await nodes()).toEqual(['cp-1', 'w-2']);
+    // Kubernetes by itself would keep it attached for six minutes.
+    await lab.kubectl('wait --for=delete volumeattachments --all --timeout=60s');
     expect(await readFile(clusterFile, 'utf8')).not.toContain('w-1');
   });
 

@@ -1,4 +1,4 @@
-import { quote } from '../../base/quote.ts';
+import { quote, type Shell } from '../../base/quote.ts';
 import { isNode, KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
@@ -6,8 +6,9 @@ import type { Desired } from '../../engine/step.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
-import { drainScript } from '../steps/drain.ts';
+import { drainScript, type DrainOptions } from '../steps/drain.ts';
 import { stepOf, type Removal } from './removal.ts';
+import { awaitUnmounted } from './volumes.ts';
 
 /** Evicts the pods, so that what runs there starts elsewhere first. */
 export function drain({ dead, force, timeout }: Removal): Phase<Context> {
@@ -27,13 +28,15 @@ export function drain({ dead, force, timeout }: Removal): Phase<Context> {
             ? { kind: 'script', script: `${KUBECTL} cordon ${quote(host.name)}` }
             : {
                 kind: 'script',
-                script: drainScript({ node: host.name, force, timeout, kubelet: kubeletRuns(context, host) }),
+                script: evacuation({ node: host.name, force, timeout, kubelet: kubeletRuns(context, host) }),
                 progress: true,
                 timeoutSeconds: timeout,
               },
         })),
   };
 }
+
+const evacuation = (options: DrainOptions): Shell => drainScript(options) + (options.kubelet ? awaitUnmounted(options.node) : '');
 
 function kubeletRuns(context: Context, host: Host): boolean {
   return ['active', 'activating'].includes(stateOf(context, host).units['kubelet.service']?.active ?? '');

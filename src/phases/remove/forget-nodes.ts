@@ -10,6 +10,7 @@ import { observerOf } from '../nodes.ts';
 import { refuseKubelet } from '../removed-hosts.ts';
 import { resetStep } from '../steps/step-ids.ts';
 import { stepOf, type Removal } from './removal.ts';
+import { deletePods, detachVolumes } from './volumes.ts';
 
 export function forgetNodes({ dead }: Removal): Phase<Context> {
   return {
@@ -40,11 +41,10 @@ export function forgetNodes({ dead }: Removal): Phase<Context> {
 function forgetScript(context: Context, { host, dead }: { host: Host; dead: boolean }): string {
   return [
     ...(dead ? [refuseKubelet(context, host)] : []),
+    detachVolumes(host.name),
     `${KUBECTL} delete node ${quote(host.name)} --ignore-not-found`,
     // The API would do it a minute later. Until then Services lead to pods that are gone, those of the DNS too.
-    ...(dead
-      ? [`${KUBECTL} delete pods -A --field-selector=${quote(`spec.nodeName=${host.name}`)} --force --grace-period=0 --wait=false 2>&1`]
-      : []),
+    ...(dead ? [deletePods(host.name)] : []),
     ...(leasesInEtcd(context.cluster) ? [forgetLease(nodeAddress(host))] : []),
   ].join('\n');
 }
