@@ -67,5 +67,5 @@ const REWRITING = 1800;
 /** What is written is encrypted with the new key. */
 function rewriteAll(formerKey: string): Shell {
   const rewrite = scriptOf('phases/rewrite', { KUBECTL, MARK: `${ENCRYPTED_BY}${formerKey}:` });
-  return `s_etcdctl() { ${ETCDCTL} "$@"; }\n${rewrite}${untilDone('s_rewrite', REWRITING - 60)}`;
+  return `s_etcdctl() { ${ETCDCTL} "$@"; }\n${rewrite}${untilDone('s_rewrite', 60)}`;
 }

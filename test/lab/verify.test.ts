@@ -9,6 +9,7 @@ import { cutOff, reconnect } from '../../src/lab/index.ts';
 import { breakages, named, verify } from '../helpers/breakages.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
 import type { TestLab } from '../helpers/lab.ts';
+import { withPolicy } from '../helpers/policy.ts';
 
 let lab: TestLab;
 /** What one verification finds together; each alone, and the others, have their turn in the soak tests. */
@@ -87,6 +88,20 @@ describe('verify', () => {
   test.each(always)('names %s, and %s', (...names) =>
     named(lab, ...names.map((name) => breakages.find((breakage) => breakage.name === name)!)),
   );
+
+  test('takes a policy against privileged pods for no fault', async () => {
+    await withPolicy(
+      lab,
+      { resource: 'pods', admits: "object.metadata.name != 'privileged'", refuses: 'run privileged --image=none' },
+      async () => {
+        const { exitCode, report } = await verify(lab);
+        expect([exitCode, report.checks.filter(({ ok }) => ok !== 'pass')]).toMatchObject([
+          0,
+          [{ id: 'privileged', ok: 'warn', hint: expect.stringContaining('slipway.dev/verify') }],
+        ]);
+      },
+    );
+  });
 
   test('finds everything well again in an apply', async () => {
     const { stderr } = await lab.ok('apply', '--yes');

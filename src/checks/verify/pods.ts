@@ -1,5 +1,5 @@
 import { isNode } from '../../components/topology.ts';
-import { UNANSWERED } from './trial.ts';
+import { DENIED, EXEMPT, UNANSWERED } from './trial.ts';
 import { count, failing, notTried, verdict, type VerifyCheck } from './verify.ts';
 
 /** What a pod that does not start says, and what it points to. */
@@ -25,7 +25,7 @@ export const pods: VerifyCheck = {
     if (unread.length === 0 && !cluster.hosts.some(isNode)) return notTried('no node is installed yet');
     if (trial.problem === UNANSWERED) return notTried(UNANSWERED);
     if (trial.observer === undefined) {
-      const hint = 'look at what the checks of the API server and etcd say';
+      const hint = DENIED.test(trial.evidence ?? '') ? EXEMPT : 'look at what the checks of the API server and etcd say';
       return verdict([failing([], trial.problem ?? 'there is no trial', { hint, evidence: trial.evidence })], { message: '' });
     }
     const findings = Object.entries(trial.pods).flatMap(([node, { problem }]) =>

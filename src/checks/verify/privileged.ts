@@ -1,9 +1,18 @@
 import { keptImage } from '../../artifacts/catalogue.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import { KUBECTL } from '../../components/topology.ts';
-import { POD_START } from './trial.ts';
+import { DENIED, EXEMPT, POD_START } from './trial.ts';
 import { unlabelledNamespace } from './trial-script.ts';
-import { CONTAINER_STATE, failing, notTried, verdict, type VerifyFinding, type VerifyCheck, type VerifyContext } from './verify.ts';
+import {
+  CONTAINER_STATE,
+  failing,
+  notTried,
+  verdict,
+  warning,
+  type VerifyFinding,
+  type VerifyCheck,
+  type VerifyContext,
+} from './verify.ts';
 
 /** What an API server says that takes no privileged container at all (kubernetes, pkg/apis/core/validation). */
 const NEVER = /disallowed by cluster policy/;
@@ -51,6 +60,9 @@ export const privileged: VerifyCheck = {
 const atKubelet = { hint: 'the kubelet says why: journalctl -u kubelet on the node' };
 
 function notMade(text: string): VerifyFinding {
+  // That is what its administrator wants, and no fault.
+  if (DENIED.test(text))
+    return warning([], 'a policy of the cluster admits no privileged pod, so none was tried', { hint: EXEMPT, evidence: text });
   if (NEVER.test(text))
     return failing([], 'the API server takes no privileged pod, in no namespace', {
       hint: 'kube-apiserver needs --allow-privileged=true: slipway apply puts it back',

@@ -15,6 +15,12 @@ import type { Call, Trial, TrialPod, VerifyCheck, VerifyContext } from './verify
 /** Why there is no trial, where the check of the hosts says more. */
 export const UNANSWERED = 'no control plane answers';
 
+/** What the API server says for a webhook, or for a ValidatingAdmissionPolicy, that does not admit an object. */
+export const DENIED = /denied (the )?request/;
+
+export const EXEMPT =
+  'exempt namespaces with the label slipway.dev/verify from that policy: they are there for some seconds, to try the cluster out';
+
 const PORT = 8080;
 /** Seconds that a pod may need to start when everything works. */
 export const POD_START = 20;
@@ -112,7 +118,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
     const services = readServices(section('created'));
     const trial = { namespace, observer: observer.name, services };
     if (problem !== undefined || !services) {
-      const said = section('created').filter((line) => /error|forbidden|refused|unable/i.test(line));
+      const said = section('created').filter((line) => /error|forbidden|refused|unable|denied/i.test(line));
       return {
         ...trial,
         observer: undefined,

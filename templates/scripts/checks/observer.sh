@@ -47,8 +47,10 @@ s_code=$?
 echo '@created'; cat "$s_d/created"
 [ $s_code = 0 ] || { echo '@problem the objects of the trial could not be made'; exit 0; }
 s_old() {
-  $KUBECTL get namespaces -l "$LABEL" -o go-template='{{range .items}}{{.metadata.name}} {{index .metadata.labels "'"$LABEL"'"}} {{.metadata.creationTimestamp}} {{.status.phase}}{{"\n"}}{{end}}' |
-  while read -r s_name s_of s_since s_phase; do
+  $KUBECTL get namespaces -l "$LABEL" -o go-template='{{range .items}}{{.metadata.name}} {{index .metadata.labels "'"$LABEL"'"}} {{.metadata.creationTimestamp}} {{.status.phase}}{{range .status.conditions}}{{if eq .type "NamespaceContentRemaining"}} {{.status}}{{end}}{{end}}{{"\n"}}{{end}}' |
+  while read -r s_name s_of s_since s_phase s_content; do
+    # While an aggregated API is down no namespace ends, and each verification leaves two more that have nothing in them.
+    [ "$s_content" != False ] || continue
     case $s_name in "$NAMESPACE" | "$UNLABELLED") continue ;; esac
     s_age=$(($(date +%s) - $(date -d "$s_since" +%s)))
     # An empty namespace needs some seconds to go; after a minute something holds it.

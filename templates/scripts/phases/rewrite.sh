@@ -1,14 +1,32 @@
-# `s_rewrite` has all Secrets and ConfigMaps written anew, until none is left in etcd that begins with MARK: the API server encrypts with its first key what is
-# written, also when nothing of it has changed. What somebody else has written or deleted meanwhile is refused, and needs it no more. `s_etcdctl` is defined
-# ahead of it.
+# `s_rewrite` has Secrets and ConfigMaps written anew, until none is left in etcd that begins with MARK: the API server encrypts with its first key what is
+# written, also when nothing of it has changed. What somebody else has written or deleted meanwhile is refused, and needs it no more. It fails when a pass leaves as
+# many as there were, and names them. `s_etcdctl` is defined ahead of it.
 
-s_rewrite() {
-  for s_space in $($KUBECTL get namespaces -o name); do
-    s_objects=$($KUBECTL -n "${s_space#*/}" get secrets,configmaps --show-managed-fields -o json) || return
-    printf '%s\n' "$s_objects" | $KUBECTL replace -f - >/dev/null 2>&1 || :
+# Prints KIND/NAMESPACE/NAME of each, which etcdctl has in the line before a value; and `@all` if that was all. Silence must not pass for none.
+s_all_of() { s_etcdctl --command-timeout=300s get --prefix "/registry/$1/"; }
+s_former() {
+  { s_all_of secrets && s_all_of configmaps && printf '\n@all\n'; } |
+    LC_ALL=C grep -a -B 1 -e "^$MARK" -e '^@all$' | LC_ALL=C sed -n 's|^/registry/||p; /^@all$/p'
+}
+s_pass() {
+  for s_space in $(printf '%s\n' "$s_left" | cut -d / -f 2 | sort -u); do
+    $KUBECTL -n "$s_space" get secrets,configmaps --show-managed-fields -o json | $KUBECTL replace -f - 2>&1 >/dev/null || :
   done
-  s_left=$(for s_kind in secrets configmaps; do
-    s_etcdctl --command-timeout=60s get --prefix "/registry/$s_kind/" --print-value-only || echo "$MARK"
-  done | LC_ALL=C grep -ac "^$MARK") || :
-  [ "$s_left" = 0 ] || { echo "$s_left Secrets and ConfigMaps are still encrypted with the former key"; return 1; }
+}
+s_rewrite() {
+  s_before='' s_refusals=''
+  while :; do
+    s_left=$(s_former)
+    case $s_left in @all) return 0 ;; *@all) s_left=${s_left%?@all} ;; *) echo 'etcd does not tell what it has'; return 1 ;; esac
+    s_count=$(printf '%s\n' "$s_left" | wc -l)
+    if [ -n "$s_before" ] && [ "$s_count" -ge "$s_before" ]; then
+      printf '%s\n' "$s_refusals" | tail -n 5 | cut -c 1-400
+      echo "$s_count of the Secrets and ConfigMaps cannot be written, and still need the former key:"
+      printf '%s\n' "$s_left" | head -n 10
+      return 1
+    fi
+    s_before=$s_count
+    # Other errors may quote what an object has.
+    s_refusals=$(s_pass | grep -e 'denied \(the \)\?request' -e 'failed calling webhook' -e 'namespaces ".*" not found') || :
+  done
 }

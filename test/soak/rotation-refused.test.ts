@@ -1,0 +1,28 @@
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { ETCDCTL } from '../../src/components/etcd.ts';
+import { testLab, type TestLab } from '../helpers/lab.ts';
+import { withPolicy } from '../helpers/policy.ts';
+
+let lab: TestLab;
+beforeAll(async () => {
+  lab = await testLab('refused', { hosts: 2 });
+  await lab.ok('apply', '--yes');
+});
+afterAll(() => lab.down());
+
+const KEYS = `for kind in secrets configmaps; do ${ETCDCTL} get --prefix /registry/$kind/; done | grep -ao '^k8s:enc:secretbox:v1:[^:]*' | sort -u`;
+
+test('a rotation names the Secret that a policy does not let it write, keeps its key, and goes on without the policy', async () => {
+  await lab.kubectl('create secret generic frozen --from-literal=word=kept');
+  const policy = { resource: 'secrets', admits: "object.metadata.name != 'frozen'", refuses: 'label secret frozen tried=yes' };
+  await withPolicy(lab, policy, async () => {
+    const { exitCode, stderr } = await lab.slipway('secrets', 'rotate', 'encryption-key', '--yes');
+    expect({ exitCode, stderr }).toEqual({
+      exitCode: 1,
+      stderr: expect.stringMatching(/'theirs'.* denied request[^]*secrets\/default\/frozen/),
+    });
+    expect(await lab.kubectl('get secret frozen -o jsonpath={.data.word} | base64 -d')).toBe('kept');
+  });
+  await lab.ok('secrets', 'rotate', 'encryption-key', '--yes');
+  expect(await lab.on('cp-1', KEYS)).toBe('k8s:enc:secretbox:v1:key-2');
+});
