@@ -20,7 +20,7 @@ export const budgets: UpgradeCheck = {
         ? finding(
             'error',
             `the disruption budget ${budget} wants ${wanted} healthy pods, and there are never more than ${counted}: ${stay}`,
-            'run one pod more, or let one be away (maxUnavailable: 1)',
+            'run one pod more, or let one be away (maxUnavailable: 1), unless an operator lifts the budget when its node is drained',
           )
         : finding(
             'warning',

@@ -15,9 +15,28 @@ export const isDrained = (context: Context, host: Host): boolean =>
 
 /** Whether another node can have its pods; with nowhere to go, they go on running through it. */
 function hasOthers(context: Context, host: Host): boolean {
-  const takesPods = (node: Host): boolean => nodeTaints(node).every(({ effect }) => effect === 'PreferNoSchedule');
   return context.cluster.hosts.some(
-    (other) => other !== host && isNode(other) && !isAway(context, other) && (takesPods(other) || !takesPods(host)),
+    (other) =>
+      other !== host &&
+      isNode(other) &&
+      !isAway(context, other) &&
+      !isCordoned(context, other) &&
+      (!isTainted(context, other) || isTainted(context, host)),
+  );
+}
+
+/** By somebody who means it to stay so. */
+function isCordoned(context: Context, { name }: Host): boolean {
+  const node = registeredNodes(context)?.get(name);
+  return node !== undefined && node.cordoned && !node.cordonedByUs;
+}
+
+/** By the cluster file, or by hand. Kubernetes' own taints come and go with what a node is like at the moment. */
+function isTainted(context: Context, host: Host): boolean {
+  const found = registeredNodes(context)?.get(host.name)?.taints ?? [];
+  return (
+    nodeTaints(host).some(({ effect }) => effect !== 'PreferNoSchedule') ||
+    found.some((taint) => !taint.startsWith('node.kubernetes.io/') && !taint.endsWith(':PreferNoSchedule'))
   );
 }
 

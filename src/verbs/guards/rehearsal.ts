@@ -16,6 +16,9 @@ const MARK = '@check';
 /** Before what a question that failed said at its end. */
 const FAILED = '@failed ';
 
+/** Some questions are asked for every budget or webhook, and others list all pods. */
+const PATIENCE_MS = 15 * 60_000;
+
 /** Every question in one script. */
 const scriptOf = (checks: typeof upgradeChecks): Shell =>
   [
@@ -31,19 +34,23 @@ s_said=$(s_ask 2>&1 >&3 </dev/null) || :
   ].join('\n');
 
 /**
- * Looks for what an upgrade would get stuck at, before anybody is asked and anything is changed. With --force it is only told.
+ * Looks for what an upgrade would get stuck at, before anybody is asked and anything is changed. With --force it is only told; what --skip-check names is not asked.
  *
  * @throws SlipwayErrors UPGRADE_... for each check that found something (refused).
  */
-export async function rehearse(context: Context, { runner, emit }: Pick<OpenCluster, 'runner' | 'emit'>): Promise<void> {
+export async function rehearse(
+  context: Context,
+  { runner, emit, stop, skipCheck }: Pick<OpenCluster, 'runner' | 'emit' | 'stop' | 'skipCheck'>,
+): Promise<void> {
   const observer = observerOf(context);
   const running = versionsRunning(context);
   if (observer === undefined || (running.length === 1 && running[0] === context.versions.kubernetes)) return;
   const ask = async ({ name }: Host, checks: typeof upgradeChecks): Promise<ReadonlyMap<string, readonly string[]>> =>
-    answersIn((await (await runner(name)).run(scriptOf(checks))).stdout);
+    answersIn((await (await runner(name)).run(scriptOf(checks), { timeoutMs: PATIENCE_MS, signal: stop })).stdout);
   const others = plannedHosts(context).filter((host) => host !== observer && nodesFrom(context.states[host.name]) !== undefined);
-  const everywhere = upgradeChecks.filter((check) => check.everywhere);
-  const answers = await Promise.all([ask(observer, upgradeChecks), ...others.map((host) => ask(host, everywhere))]);
+  const wanted = upgradeChecks.filter(({ id }) => !skipCheck.includes(id));
+  const everywhere = wanted.filter((check) => check.everywhere);
+  const answers = await Promise.all([ask(observer, wanted), ...others.map((host) => ask(host, everywhere))]);
   const { cluster, states, facts, versions, inventory, now } = context;
   const known = {
     ...{ cluster, states, facts, inventory, now, to: versions.kubernetes },
@@ -51,7 +58,7 @@ export async function rehearse(context: Context, { runner, emit }: Pick<OpenClus
     planned: plannedHosts(context),
     awaiting: plannedHosts(context).filter((host) => !artefactNames(context, host).every((name) => isDelivered(context, host, name))),
   };
-  const findings = upgradeChecks.flatMap(({ id, title, run }) => {
+  const findings = wanted.flatMap(({ id, title, run }) => {
     const told = answers.flatMap((answer) => answer.get(id) ?? []);
     const failed = told.find((line) => line.startsWith(FAILED));
     if (failed !== undefined)
@@ -71,7 +78,7 @@ export async function rehearse(context: Context, { runner, emit }: Pick<OpenClus
         code: checkCode('UPGRADE', id),
         category: 'refused',
         where: hosts[0] === undefined ? {} : { host: hosts[0] },
-        hint: `${hint}; with --force the upgrade goes on nevertheless`,
+        hint: `${hint}; with --skip-check ${id} the upgrade goes on nevertheless`,
       }),
   );
   if (errors.length > 0) throw gatherErrors(errors, 'the upgrade would get stuck; nothing was changed');

@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import type { Store } from '../../artifacts/store.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { preflightChecks } from '../../checks/preflight/index.ts';
+import { upgradeChecks } from '../../checks/upgrade/index.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { LoadedCluster } from '../../config/parse.ts';
 import { didYouMean } from '../../config/suggest.ts';
@@ -77,7 +78,7 @@ export async function openCluster({
   passphrase,
   ...by
 }: OpenOptions): Promise<OpenCluster> {
-  refuseUnknownChecks(skipCheck);
+  refuseUnknownChecks(skipCheck, verb);
   const start = performance.now();
   const { emit, stop, prompts, log } = by;
   const { cluster, locate, warnings } = loaded;
@@ -129,8 +130,8 @@ export async function openCluster({
 }
 
 /** Throws CHECK_UNKNOWN (usage). */
-function refuseUnknownChecks(ids: readonly string[]): void {
-  const known = preflightChecks.map(({ id }) => id);
+function refuseUnknownChecks(ids: readonly string[], verb: string): void {
+  const known = [...preflightChecks, ...(verb === 'upgrade' ? upgradeChecks : [])].map(({ id }) => id);
   const unknown = ids.find((id) => !known.includes(id));
   if (unknown === undefined) return;
   const guess = didYouMean(unknown, known);

@@ -8,12 +8,16 @@ import { rehearse } from '../../../src/verbs/guards/rehearsal.ts';
 import { going } from '../phases/going.ts';
 
 /** What is in the way, and what is only told, when the observer prints this. */
-async function rehearsed(printed: string, context: Context = going('1.36.3', '1.37.2')): Promise<{ refused: string[]; told: string[] }> {
+async function rehearsed(
+  printed: string,
+  context: Context = going('1.36.3', '1.37.2'),
+  skipCheck: readonly string[] = [],
+): Promise<{ refused: string[]; told: string[] }> {
   const told: string[] = [];
   const runner = () => Promise.resolve({ run: () => Promise.resolve({ stdout: healthy + printed }) } as unknown as Runner);
   const emit = (event: EngineEvent): void => void (event.code === 'warning' && told.push(event.message));
   try {
-    await rehearse(context, { runner, emit });
+    await rehearse(context, { runner, emit, skipCheck, stop: new AbortController().signal });
     return { refused: [], told };
   } catch (error) {
     if (!isSlipwayError(error)) throw error;
@@ -59,6 +63,25 @@ describe('the rehearsal of an upgrade', () => {
     const pod = `default/web 1\tw-1\tReplicaSet\t${placement}\n`;
     expect((await rehearsed(`@check pinned-pods\n${pod}${pod}`)).refused).toEqual(stuck ? ['UPGRADE_PINNED_PODS'] : []);
     expect((await rehearsed(`@check pinned-pods\n${pod}`)).refused).toEqual([]);
+  });
+
+  test('leaves out the check that is named, and no other', async () => {
+    const printed = '@check budgets\nw-1 storage/manager-1 manager-1 1 1 1\n@check lone-pods\nRunning w-1 default/alone\n';
+    expect((await rehearsed(printed, undefined, ['budgets'])).refused).toEqual(['UPGRADE_LONE_PODS']);
+  });
+
+  test.each([
+    ['cordoned', 'cordoned w-2 yes', false],
+    ['tainted by hand', 'taint w-2 dedicated=batch:NoSchedule', false],
+    ['cordoned by an upgrade', 'cordoned w-2 yes\nupgraded w-2 yes\ntaint w-2 node.kubernetes.io/unschedulable=:NoSchedule', true],
+    ['only avoided', 'taint w-2 slow=yes:PreferNoSchedule', true],
+  ])('knows whether the pods of a worker move where the only other one is %s', async (_, lines, moves) => {
+    const context = going('1.36.3', '1.37.2');
+    const state = context.states['cp-1']!;
+    const probes = { ...state.probes, [NODES_PROBE.name]: `${state.probes[NODES_PROBE.name]}\n${lines}` };
+    const changed = { ...context, states: { ...context.states, 'cp-1': { ...state, probes } } };
+    const { refused } = await rehearsed('@check lone-pods\nRunning w-1 default/alone\n', changed);
+    expect(refused).toEqual(moves ? ['UPGRADE_LONE_PODS'] : []);
   });
 
   test('does not ask for pods to move where a patch leaves them', async () => {
