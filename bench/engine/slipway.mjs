@@ -59,7 +59,14 @@ const phase = {
 };
 
 const script = [
-  inspectScript({ roots: ['/srv'], directories: [], units: [], sysctls: [], probes: { state: '[ -e /srv/app/state ] && echo ready' } }),
+  inspectScript({
+    roots: ['/srv'],
+    directories: [],
+    units: [],
+    users: [],
+    sysctls: [],
+    probes: { state: '[ -e /srv/app/state ] && echo ready' },
+  }),
   "echo '=====stamp====='",
   stampScript,
 ].join('\n');

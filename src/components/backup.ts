@@ -2,7 +2,7 @@ import { bug } from '../base/errors.ts';
 import { LOCAL_BACKUPS } from '../config/schema.ts';
 import type { BackupSchedule, Bucket, Cluster } from '../config/cluster.ts';
 import type { Component, FileSpec, PackageUse } from './component.ts';
-import { etcdctlOfMember, SNAPSHOT_SCRIPT } from './etcd.ts';
+import { ETCDCTL_AT_URL, SNAPSHOT_SCRIPT } from './etcd.ts';
 import { startTimer } from './timer.ts';
 import { BIN, isEtcdMember, UNITS } from './topology.ts';
 
@@ -89,7 +89,7 @@ export const backup: Component = {
             data: {
               age: `${BIN}/age`,
               cluster: cluster.name,
-              etcdctlAtUrl: etcdctlOfMember('"$url"'),
+              etcdctlAtUrl: ETCDCTL_AT_URL,
               host: host.name,
               keep,
               local: to.includes(LOCAL_BACKUPS) ? LOCAL_BACKUPS : '',

@@ -112,6 +112,7 @@ export const containerd: Component = {
         creates: [here.root, here.state, nri, '/var/lib/cni'],
         data: {
           binary: `${BIN}/containerd`,
+          root: here.root,
           path: `${BIN}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`,
           oomScore: oomScore(facts, 'runtime'),
         },

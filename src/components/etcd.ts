@@ -16,6 +16,8 @@ const AWAIT_DATA = '/etc/etcd/await-data';
 /** Started with etcd, which wants the timer. */
 const DEFRAG = { service: `${UNITS}/etcd-defrag.service`, timer: `${UNITS}/etcd-defrag.timer` };
 
+export const ETCD_USER = 'etcd';
+
 /** The unit lies where kube-bench looks for it, and the keys outside of /etc/kubernetes/pki, because etcd runs as its own user. */
 export const etcd: Component = {
   name: 'etcd',
@@ -30,7 +32,7 @@ export const etcd: Component = {
     const members = etcdMembers(cluster);
     return {
       artefacts: ['etcd'],
-      user: { name: 'etcd', home: DATA },
+      user: { name: ETCD_USER, home: DATA },
       directories: [
         { path: '/etc/etcd', mode: '0755' },
         { path: MEMBER_PKI, mode: '0700', owner: OWNER },
@@ -62,7 +64,7 @@ export const etcd: Component = {
           path: DEFRAG_SCRIPT,
           from: {
             template: 'etcd/defrag.sh.hbs',
-            data: { etcdctlAtUrl: etcdctlOfMember('"$url"') },
+            data: { etcdctlAtUrl: ETCDCTL_AT_URL },
           },
           mode: '0755',
           reloaded: true,
@@ -173,6 +175,9 @@ export const etcdctlOfMember = (endpoints: string): string =>
 
 /** The same, talking to nobody else. */
 export const LOCAL_ETCDCTL = etcdctlOfMember('https://127.0.0.1:2379');
+
+/** The same for scripts that units run, talking to `$url`. systemd may have a proxy for everybody, which would get what is meant for another member. */
+export const ETCDCTL_AT_URL = `HTTPS_PROXY='' https_proxy='' ${etcdctlOfMember('"$url"')}`;
 
 /** etcdctl on a control-plane host, with the client certificate of its API server and these endpoints. */
 export const etcdctlAt = (endpoints: string): string =>

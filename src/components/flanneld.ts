@@ -1,4 +1,5 @@
-import type { Cluster } from '../config/cluster.ts';
+import type { Cluster, Host } from '../config/cluster.ts';
+import type { Facts } from '../facts/facts.ts';
 import type { Component, Flag, PortSpec } from './component.ts';
 import { flannelGroup } from './groups.ts';
 import { clientCertificate, kubeconfig } from './kubernetes-client.ts';
@@ -117,7 +118,7 @@ export const flanneld: Component = {
         reads: inEtcd ? [] : ['authority:kubernetes'],
         flags: [
           ...(inEtcd ? etcdFlags(cluster) : apiFlags),
-          ...(host.interface === undefined ? [] : [{ name: 'iface', value: host.interface }]),
+          ...(host.interface === undefined ? [] : [{ name: 'iface', value: ifaceOf(host, facts) }]),
           { name: 'public-ip', value: nodeAddress(host) },
           { name: 'ip-masq', value: 'true' },
           // The forwarding component does it, in a chain of its own and at the right place.
@@ -128,6 +129,16 @@ export const flanneld: Component = {
     };
   },
 };
+
+/**
+ * Of an interface that it is given by name flanneld takes the first address, which may be a virtual one or another network's: `host-gw` does not start then,
+ * and `udp` listens there. Given an address, it takes that, and the first interface that has it.
+ */
+function ifaceOf(host: Host, { interfaces }: Facts): string {
+  const address = nodeAddress(host);
+  const first = interfaces.find(({ addresses }) => addresses.some((each) => each.address === address));
+  return first?.name === host.interface ? address : host.interface!;
+}
 
 const apiFlags: readonly Flag[] = [
   { name: 'kube-subnet-mgr', value: 'true' },

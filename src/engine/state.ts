@@ -49,6 +49,7 @@ export interface InspectRequest {
   /** Directories that are looked at, but not into. */
   directories: readonly string[];
   units: readonly string[];
+  users: readonly string[];
   sysctls: readonly string[];
   /** Shell text by name; its output is the probe's value. These look at files and at systemd, and are run one after the other. */
   probes: Readonly<Record<string, Shell>>;
@@ -91,6 +92,7 @@ export function inspectScript(request: InspectRequest, before: Shell = ''): stri
     ROOTS: request.roots,
     DIRECTORIES: request.directories,
     UNITS: request.units,
+    USERS: request.users,
     SYSCTLS: request.sysctls.map((key) => key.replaceAll('.', '/')),
     WANTS,
     OPT,

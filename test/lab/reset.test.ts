@@ -19,9 +19,10 @@ sysctl -qw kernel.panic=3 net.ipv4.ip_forward=0`;
 /** Waits until dpkg is between unpacking and the end. */
 const UNPACKED = `until dpkg-query -W -f '\${Package} \${db:Status-Status}\\n' | grep -qe unpacked -e 'haproxy installed'; do :; done`;
 
-/** Disks of their own as mkfs leaves them, and a file that the kubelet is to find. */
+/** Disks of their own as mkfs leaves them, a file that the kubelet is to find, a group with the name of ours, and a directory that hands down its setgid bit. */
 const PREPARED = `for d in /var/lib/etcd /var/lib/containerd /var/lib/slipway /opt/slipway; do mkdir -p $d/lost+found && mount --bind $d $d || exit; done
-mkdir -p /var/lib/kubelet/seccomp && echo '{}' >/var/lib/kubelet/seccomp/mine.json`;
+mkdir -p /var/lib/kubelet/seccomp && echo '{}' >/var/lib/kubelet/seccomp/mine.json
+groupadd --system etcd && chmod g+s /opt/slipway /etc`;
 
 /** Outside what a fingerprint looks at. */
 const DATA = '/var/tmp/data';
@@ -72,6 +73,7 @@ describe('reset', () => {
 
   test('gives the hosts of a running cluster back as they were found', async () => {
     await lab.ok('apply', '--yes');
+    await lab.ok('plan', '--detailed-exitcode');
     // Put there by an administrator while the cluster runs: it stays.
     const mirror = '/etc/containerd/certs.d/registry.example.com';
     await lab.on('w-1', `mkdir ${mirror} && echo 'server = "https://192.0.2.7"' >${mirror}/hosts.toml`);

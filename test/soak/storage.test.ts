@@ -30,14 +30,14 @@ describe('reset of a node whose server of NFS is gone', () => {
     await losePower(lab, 'w-1');
     await lab.on('w-1', 'timeout 600 systemctl is-system-running --wait || :');
   }
-  const left = (): Promise<string> => lab.on('w-1', "ls -d /var/lib/kubelet /var/lib/slipway 2>/dev/null; cat /srv/export/file");
+  const left = (): Promise<string> => lab.on('w-1', 'ls -d /var/lib/kubelet /var/lib/slipway 2>/dev/null; cat /srv/export/file');
 
   test('detaches its volumes, and does not wait for what others have to write', async () => {
     await lab.ok('apply', '--yes');
     await lab.on('w-1', `${MOUNT}\n${stranded('/mnt/theirs', 'system.slice')}`);
     await lab.ok('reset', '--confirm', lab.name);
     expect(await left()).toBe('kept');
-    expect(await lab.on('w-1', "awk '$3 == \"nfs\" { print $2 }' /proc/self/mounts")).toBe('/mnt/theirs');
+    expect(await lab.on('w-1', 'awk \'$3 == "nfs" { print $2 }\' /proc/self/mounts')).toBe('/mnt/theirs');
   });
 
   test('says what to do about a pod that cannot end, and that helps', async () => {

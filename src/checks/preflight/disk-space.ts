@@ -1,3 +1,5 @@
+import { containerdPlace } from '../../components/containerd.ts';
+import { OPT } from '../../engine/state.ts';
 import type { Facts } from '../../facts/facts.ts';
 import type { Host } from '../../config/cluster.ts';
 import { finding, isOurs, list, perHost, size, type PreflightCheck, type PreflightFinding } from './preflight.ts';
@@ -21,12 +23,19 @@ export const eviction: readonly { path: string; share: number }[] = [
   { path: '/var/lib/kubelet', share: 0.1 },
 ];
 
+/** What holds the things that are usually at `path`: our programs may have a file system of their own, and beside docker's our containerd has another directory. */
+export function diskFor(facts: Facts, path: string): Disk | undefined {
+  const at = (place?: string): Disk | undefined => facts.disks.find((disk) => disk.path === place);
+  const instead: Record<string, string> = { '/opt': OPT, '/var/lib/containerd': containerdPlace(facts).root };
+  return at(instead[path]) ?? at(path);
+}
+
 export const diskSpace: PreflightCheck = {
   id: 'disk-space',
   title: 'The file systems have room and can be written',
   run: (context) =>
     perHost(context, (host, facts) => {
-      const disk = (path: string): Disk | undefined => facts.disks.find((candidate) => candidate.path === path);
+      const disk = (path: string): Disk | undefined => diskFor(facts, path);
       const wanted = needs.filter(({ onlyFor }) => onlyFor === undefined || onlyFor(host));
       return [
         ...usable(
@@ -44,7 +53,7 @@ function usable(host: string, disks: readonly (Disk | undefined)[]): PreflightFi
   const readOnly = present.filter((disk) => disk.readOnly).map(({ path }) => path);
   // Besides ours: scripts of packages, containers, and what pods have in their volumes.
   const barren = present.filter(({ noexec, path }) => noexec && path !== '/var/lib/etcd').map(({ path }) => path);
-  const overlay = present.find(({ path, type }) => path === '/var/lib/containerd' && (type === 'overlay' || type === 'aufs'));
+  const overlay = present.find(({ path, type }) => path.endsWith('containerd') && (type === 'overlay' || type === 'aufs'));
   return [
     ...(readOnly.length === 0
       ? []
@@ -66,7 +75,7 @@ function usable(host: string, disks: readonly (Disk | undefined)[]): PreflightFi
       ? []
       : [
           finding('error', host, {
-            what: `/var/lib/containerd lies on ${overlay.type!}, on which containers cannot be stacked`,
+            what: `${overlay.path} lies on ${overlay.type!}, on which containers cannot be stacked`,
             hint: 'Mount a file system of another type there, such as ext4 or xfs.',
           }),
         ]),
@@ -89,7 +98,7 @@ function room({ host, wanted, disk, ours }: Question): PreflightFinding[] {
     if (here === undefined) continue;
     const key = `${here.total} ${here.free}`;
     const known = systems.get(key) ?? { free: here.free, paths: [], least: 0, better: 0 };
-    systems.set(key, { free: here.free, paths: [...known.paths, path], least: known.least + least, better: known.better + better });
+    systems.set(key, { free: here.free, paths: [...known.paths, here.path], least: known.least + least, better: known.better + better });
   }
   return [...systems.values()].flatMap(({ free, paths, least, better }) => {
     const short = free < least;
@@ -113,7 +122,7 @@ function pressure(host: string, disk: (path: string) => Disk | undefined): Prefl
   const here = disk(first.path)!;
   return [
     finding('warning', host, {
-      what: `only ${Math.floor((here.free / here.total) * 100)} % of the file system of ${first.path} is free: below ${first.share * 100} % the kubelet evicts pods and admits none`,
+      what: `only ${Math.floor((here.free / here.total) * 100)} % of the file system of ${here.path} is free: below ${first.share * 100} % the kubelet evicts pods and admits none`,
       hint: 'Free some space or enlarge the file system before pods run there.',
     }),
   ];

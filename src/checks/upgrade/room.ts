@@ -1,5 +1,6 @@
 import { size } from '../../base/words.ts';
 import { isControlPlane } from '../../components/topology.ts';
+import { diskFor } from '../preflight/disk-space.ts';
 import type { UpgradeCheck } from './rehearsal.ts';
 
 const MiB = 2 ** 20;
@@ -12,14 +13,14 @@ export const room: UpgradeCheck = {
   title: 'Hosts have room for both versions',
   run: ({ awaiting, facts }) =>
     awaiting.flatMap((host) => {
-      const free = facts[host.name]!.disks.find(({ path }) => path === '/opt')?.free;
+      const disk = diskFor(facts[host.name]!, '/opt');
       const needed = isControlPlane(host) ? NEEDED.controlPlane : NEEDED.worker;
-      if (free === undefined || free >= needed) return [];
+      if (disk === undefined || disk.free >= needed) return [];
       return [
         {
           severity: 'error' as const,
           hosts: [host.name],
-          what: `${size(free)} free in /opt, and the new version beside the old one needs ${size(needed)}`,
+          what: `${size(disk.free)} free in ${disk.path}, and the new version beside the old one needs ${size(needed)}`,
           hint: 'free some space, or enlarge the file system',
         },
       ];

@@ -17,5 +17,6 @@ export const directory: Kind<DirectoryAction> = {
     (shared
       ? sh`own ${path}; [ -d ${path} ] || { [ -L ${path} ] || rm -f ${path} || [ -d ${path} ]; mkdir -p ${path}; }`
       : sh`own ${path}; { [ -d ${path} ] && [ ! -L ${path} ]; } || { rm -f ${path} || [ -d ${path} ]; mkdir -p ${path}; }`) +
-    sh`; chown ${owner} ${path}; chmod ${mode} ${path}`,
+    // With fewer than five digits chmod leaves a directory the setgid bit that it has inherited.
+    sh`; chown ${owner} ${path}; chmod ${`0${mode}`} ${path}`,
 };

@@ -6,6 +6,7 @@ import type { Shell } from '../../base/quote.ts';
 import { gatherErrors, isSlipwayError, SlipwayError } from '../../base/errors.ts';
 import { BACKUP_PROBE } from '../../components/backup.ts';
 import { CERTIFICATES_PROBE } from '../../components/certificates.ts';
+import { ETCD_USER } from '../../components/etcd.ts';
 import { components } from '../../components/index.ts';
 import { sysctls } from '../../components/node.ts';
 import { apiServiceAddress, BIN, controlPlanes, isServer } from '../../components/topology.ts';
@@ -318,6 +319,7 @@ const inspectRequest: InspectRequest = {
   units: ownedRoots()
     .filter((path) => path.endsWith('.service'))
     .map((path) => basename(path)),
+  users: [ETCD_USER],
   sysctls: Object.keys(sysctls),
   probes: scriptsOf(
     HOLDER_PROBE,

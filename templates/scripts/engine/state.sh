@@ -2,6 +2,7 @@
 # configuration only: binaries are recognised by the size and time recorded when they were verified, and by their modes.
 #
 # ROOTS are the directories and files whose contents we own; DIRECTORIES are looked at, but not into; UNITS and SYSCTLS (with slashes) are told of.
+# USERS are asked for by name, with their groups: a directory service lists none of its own, or thousands.
 # WANTS has the links of what starts at boot, OPT the deliveries; RECORD is the list of what was done.
 
 echo '@list'
@@ -25,7 +26,7 @@ for s_u in $s_units; do case $s_u in MainPID=[1-9]*) set -- "$@" "/proc/${s_u#*=
 echo '@record'
 cat "$RECORD" 2>/dev/null
 echo '@users'
-getent passwd | cut -d: -f1
+for s_u in $USERS; do getent passwd "$s_u" >/dev/null && getent group "$s_u" >/dev/null && echo "$s_u"; done
 echo '@sysctls'
 set --
 for s_k in $SYSCTLS; do [ -r "/proc/sys/$s_k" ] && set -- "$@" "/proc/sys/$s_k"; done

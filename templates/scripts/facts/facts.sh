@@ -4,7 +4,7 @@
 # PEERS are the addresses of other hosts and of a Service, to learn the way to each.
 
 # Directories whose file systems will hold what we install and what Kubernetes writes. They and some above decide by their mount points.
-f_directories='/ /opt /var/lib /var/lib/etcd /var/lib/containerd /var/lib/kubelet /var/log'
+f_directories='/ /opt /var/lib /var/lib/etcd /var/lib/containerd /var/lib/slipway-containerd /var/lib/kubelet /var/log'
 # What daemons keep under a fixed name, which has to be the real one: mounts of pods are found by it.
 f_fixed='/opt/slipway /var/lib/slipway /var/lib/etcd /var/lib/kubelet /var/lib/containerd /var/lib/slipway-containerd'
 # One-line files that are facts themselves.
@@ -77,6 +77,7 @@ f_section cgroups
 [ -e /sys/fs/cgroup/cgroup.controllers ] || cat /proc/cgroups
 
 f_section disks
+! grep -qF ' /opt/slipway ' /proc/self/mounts || f_directories="$f_directories /opt/slipway"
 f_dirs=
 for f_p in $f_directories; do
   f_e=$f_p
@@ -86,7 +87,7 @@ for f_p in $f_directories; do
 done
 stat -f -c 'size %n %S %a %b %T' $f_dirs
 while read -r f_d f_p f_v f_options f_rest; do
-  case " $f_directories /usr /var /opt/slipway " in
+  case " $f_directories /usr /var " in
     *" $f_p "*)
       for f_o in ro noexec; do case ,$f_options, in *,$f_o,*) f_v="$f_v $f_o" ;; esac; done
       f_say "mount $f_p" "$f_v" ;;

@@ -40,6 +40,7 @@ async function scripts(): Promise<Map<string, string>> {
     roots: ['/opt/slipway'],
     directories: ['/etc'],
     units: ['kubelet.service'],
+    users: ['etcd'],
     sysctls: ['vm.swappiness'],
     probes: {},
     questions: {},

@@ -2,8 +2,13 @@
 
 s_before=$VAR/before
 for s_u in $(cat "$s_before/users" 2>/dev/null); do
-  ! getent passwd "$s_u" >/dev/null || userdel "$s_u"
-  ! getent group "$s_u" >/dev/null || groupdel "$s_u"
+  getent passwd "$s_u" >/dev/null || continue
+  # userdel takes the user's group along.
+  ! grep -qsxF "$s_u" "$s_before/their-groups" || usermod --gid 0 "$s_u"
+  userdel "$s_u"
+done
+for s_g in $(cat "$s_before/users" "$s_before/groups" 2>/dev/null); do
+  grep -qsxF "$s_g" "$s_before/their-groups" || ! getent group "$s_g" >/dev/null || groupdel "$s_g"
 done
 if [ -f "$s_before/sysctls" ]; then
   while IFS='=' read -r s_k s_v; do
