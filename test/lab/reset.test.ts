@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { packageRoot } from '../../src/base/package-root.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
+import { END_DEAD, mountDead } from '../helpers/dead-mount.ts';
 import { difference, FINGERPRINT } from '../helpers/fingerprint.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 
@@ -22,31 +23,30 @@ const UNPACKED = `until dpkg-query -W -f '\${Package} \${db:Status-Status}\\n' |
 /** Disks of their own as mkfs leaves them, a file that the kubelet is to find, a group with the name of ours, and a directory that hands down its setgid bit. */
 const PREPARED = `for d in /var/lib/etcd /var/lib/containerd /var/lib/slipway /opt/slipway; do mkdir -p $d/lost+found && mount --bind $d $d || exit; done
 mkdir -p /var/lib/kubelet/seccomp && echo '{}' >/var/lib/kubelet/seccomp/mine.json
-groupadd --system etcd && chmod g+s /opt/slipway /etc`;
+groupadd --system etcd && chmod g+s /etc`;
 
 /** Outside what a fingerprint looks at. */
 const DATA = '/var/tmp/data';
 
 /**
  * What storage drivers and administrators mount while a cluster runs. All of it is of the file system that our directories are on, where `rm --one-file-system`
- * sees no border; but the last, which is as an NFS volume whose server is gone: who asks it anything waits for ever.
+ * sees no border, but for the last.
  */
 const MOUNTS = `set -e
 at() { mkdir -p "$1" "$2" && mount --bind "$1" "$2"; }
 at ${DATA}/volume /var/lib/kubelet/plugins/local/volume && echo kept >${DATA}/volume/file
 at /var/lib/kubelet/plugins/local /var/lib/kubelet/plugins/peer && at ${DATA}/volume /var/lib/kubelet/plugins/local/twice
 at ${DATA}/theirs '/var/lib/containerd/of others/mounted 1' && echo kept >${DATA}/theirs/file
+at ${DATA}/theirs /var/lib/slipway/before-upgrade
 cp -a /etc/kubernetes ${DATA}/moved && at ${DATA}/moved /etc/kubernetes
-mkdir -p /var/lib/kubelet/plugins/dead && exec 5<>/dev/fuse
-mount -i -t fuse -o fd=5,rootmode=40000,user_id=0,group_id=0 dead /var/lib/kubelet/plugins/dead
-setsid sleep infinity </dev/null >/dev/null 2>&1 & echo $! >${DATA}.pid`;
+${mountDead('/var/lib/kubelet/plugins/dead')}`;
 
 /** Prints what is left of the data, and takes the administrator's mounts away. */
 const UNMOUNT = `set -e
-find ${DATA} /var/lib/containerd -type f | sort
-umount '/var/lib/containerd/of others/mounted 1' /etc/kubernetes
-rm -r ${DATA} /var/lib/containerd /etc/kubernetes
-kill $(cat ${DATA}.pid)`;
+find ${DATA} /var/lib/containerd /var/lib/slipway -type f | sort
+umount '/var/lib/containerd/of others/mounted 1' /var/lib/slipway/before-upgrade /etc/kubernetes
+rm -r ${DATA} /var/lib/containerd /var/lib/slipway /etc/kubernetes
+${END_DEAD}`;
 
 describe('reset', () => {
   let lab: TestLab;
@@ -92,6 +92,7 @@ describe('reset', () => {
     expect(stderr).toContain('the hosts are as they were found');
     expect((await lab.on('w-1', UNMOUNT)).split('\n')).toEqual([
       '/var/lib/containerd/of others/mounted 1/file',
+      '/var/lib/slipway/before-upgrade/file',
       `${DATA}/theirs/file`,
       `${DATA}/volume/file`,
     ]);

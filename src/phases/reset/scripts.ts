@@ -31,15 +31,13 @@ for s_u in "$(echo "$s_units" | grep -vx etcd.service)" "$(echo "$s_units" | gre
 done`;
 
 /** Defines a function that tells whether its argument matches one of these patterns. */
-const matches = (name: string, patterns: Shell): Shell => `${name}() { case $1 in ${patterns}) ;; *) return 1 ;; esac; }`;
+const matches = (name: Shell, patterns: Shell): Shell => `${name}() { case $1 in ${patterns}) ;; *) return 1 ;; esac; }`;
 
-/** Prints the mount points, and asks none of them anything. proc(5) has the escapes. */
-const MOUNTS: Shell = String.raw`s_mounts() { cut -d ' ' -f 2 /proc/self/mounts | sed 's/\\040/ /g; s/\\011/\t/g; s/\\134/\\/g'; }`;
+const REMOVE = scriptOf('phases/reset/remove');
 
 /** Containers outlive their runtime. */
 export const endContainers = `${matches('s_is_mount', left('mounts', ' | '))}
-${MOUNTS}
-${scriptOf('phases/reset/end-containers', { OPT })}`;
+${REMOVE}${scriptOf('phases/reset/end-containers', { OPT })}`;
 
 /** Links, routes and rules of flannel, kube-proxy, the kubelet, CNI plugins and ours. */
 export const undoNetwork = (podCidr: string): Shell =>
@@ -54,11 +52,10 @@ const open: Shell = components.flatMap(({ openPaths = [] }) => openPaths.flatMap
 /** Every path as it was. */
 export const restoreFiles = `${matches('s_is_open', open)}
 ${matches('s_is_data', left('data', ' | '))}
-${MOUNTS}
-${scriptOf('phases/reset/restore-files', { VAR, OPT })}`;
+${REMOVE}${scriptOf('phases/reset/restore-files', { VAR, OPT })}`;
 
 /** Users, kernel parameters and modules, and units of others. */
 export const restoreSystem = scriptOf('phases/reset/restore-system', { VAR });
 
 /** Last: the record itself. */
-export const forget = scriptOf('phases/reset/forget', { VAR });
+export const forget = REMOVE + scriptOf('phases/reset/forget', { VAR });

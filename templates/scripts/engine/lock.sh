@@ -42,4 +42,4 @@ while word=$(s_next_word); do
 done
 rm -f "$RUN/holder" "$RUN/token"
 # Nothing of ours is on the host: it was reset, or never touched.
-[ -e "$VAR/owned" ] || { rmdir "$VAR/before" "$VAR"; [ -e "$VAR" ] && ! mountpoint -q "$VAR" || rm -rf "$RUN"; } 2>/dev/null
+[ -e "$VAR/owned" ] || { rmdir "$VAR/before" "$VAR"; [ -e "$VAR/journal.ndjson" ] || rm -rf "$RUN"; } 2>/dev/null

@@ -1,5 +1,5 @@
 # Ends what is left of pods: containers outlive their runtime, with their processes, mounts, network namespaces and cgroups. `s_is_mount` tells whether a path is
-# where one of ours may be mounted, and `s_mounts` prints all that are mounted; both are defined ahead of it. OPT is where our programs are.
+# where one of ours may be mounted, and is defined ahead of it, as is remove.sh. OPT is where our programs are.
 
 s_left() {
   find /proc -maxdepth 2 -name exe -lname "$OPT/*" -printf '%h\n' 2>/dev/null | sed 's|^/proc/||'

@@ -1,4 +1,4 @@
-# Drops the record in VAR, when all that was given back is on the disks: from here on nothing tells that we were there. The run's lock leaves the rest when it ends.
+# Behind remove.sh: drops the record in VAR, when all that was given back is on the disks: from here on nothing tells that we were there. The run's lock leaves the rest when it ends.
 #
 # Only file systems that we have written to are flushed, each once: another may be of a server that is gone, and a plain sync would wait for that for ever.
 
@@ -6,6 +6,6 @@
   while read -r s_p; do [ ! -d "$s_p" ] || stat -L -c '%d %n' "$s_p"; done | sort -u -k 1,1 | cut -d ' ' -f 2- | xargs -d '\n' sync -f
 # Without the rest, `owned` would tell the next reset that all which was put back is ours. The directory may be a mount point.
 rm -f "$VAR/owned"
-[ ! -d "$VAR" ] || { find "$VAR" -mindepth 1 -maxdepth 1 ! -name lost+found -exec rm -rf {} +; sync "$VAR"; }
-rmdir "$VAR" 2>/dev/null || :
+s_remove "$VAR"
+[ ! -d "$VAR" ] || sync "$VAR"
 sync "${VAR%/*}"

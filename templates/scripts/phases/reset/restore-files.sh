@@ -1,25 +1,14 @@
 # Makes every path that we wrote as it was: contents, mode and owner, or gone. What others have mounted below is left alone. VAR has the record: `owned` are
 # all of them, and `before` has what was there. OPT is where our programs are.
 #
-# Defined ahead of it: `s_is_open` tells whether files of others stay in a directory, `s_is_data` whether all that is new in it is of our daemons, and `s_mounts`
-# prints the mount points.
+# Stands behind remove.sh. `s_is_open` tells whether files of others stay in a directory, and `s_is_data` whether all that is new in it is of our daemons; both are
+# defined ahead of it.
 
 s_before=$VAR/before
-s_directory() { [ -d "$1" ] && [ ! -L "$1" ]; }
+s_spared=$s_before/entries
 s_open() { s_directory "$1" && s_is_open "$1"; }
 s_was() { while read -r s_mode s_owner s_path; do [ "$s_path" = "$1" ] && return; done 2>/dev/null <"$s_before/directories"; }
 s_listed() { grep -qsxF -e "$2" "$s_before/$1"; }
-
-# A bind mount may be of the same file system: rm would see no border, and delete what is behind it. A directory of ours that is a mount point itself is cleared.
-s_mounted="|$(s_mounts | tr '\n' '|')"
-s_remove() { case $s_mounted in *"|$1|"* | *"|$1/"*) s_clear "$1" ;; *) rm -rf --one-file-system -- "$1" ;; esac; }
-s_clear() {
-  s_directory "$1" || return 0
-  for s_e in "$1"/* "$1"/.[!.]* "$1"/..?*; do
-    case $s_mounted in *"|$s_e|"*) continue ;; esac
-    [ "${s_e##*/}" = lost+found ] || s_listed entries "$s_e" || s_remove "$s_e"
-  done
-}
 
 sort -ru "$VAR/owned" 2>/dev/null | while read -r s_p; do
   case $s_p in "$VAR" | "$VAR"/* | "$OPT"/*) continue ;; /*/*) ;; *) continue ;; esac

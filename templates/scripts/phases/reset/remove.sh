@@ -1,0 +1,16 @@
+# `s_remove PATH` deletes a path, and `s_clear PATH` what is in a directory, but for the paths that are lines of the file `s_spared`. Neither goes into what is mounted
+# below: a bind mount may be of the same file system, where rm would see no border. A directory that is a mount point itself is cleared.
+# `s_mounts` prints the mount points, and asks none of them anything; proc(5) has the escapes.
+
+s_mounts() { cut -d ' ' -f 2 /proc/self/mounts | sed 's/\\040/ /g; s/\\011/\t/g; s/\\134/\\/g'; }
+s_mounted="|$(s_mounts | tr '\n' '|')"
+s_spared=/dev/null
+s_directory() { [ -d "$1" ] && [ ! -L "$1" ]; }
+s_remove() { case $s_mounted in *"|$1|"* | *"|$1/"*) s_clear "$1" ;; *) rm -rf --one-file-system -- "$1" ;; esac; }
+s_clear() {
+  s_directory "$1" || return 0
+  for s_e in "$1"/* "$1"/.[!.]* "$1"/..?*; do
+    case $s_mounted in *"|$s_e|"*) continue ;; esac
+    [ "${s_e##*/}" = lost+found ] || grep -qsxF -e "$s_e" "$s_spared" || s_remove "$s_e"
+  done
+}
