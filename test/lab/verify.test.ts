@@ -89,6 +89,11 @@ describe('verify', () => {
     named(lab, ...names.map((name) => breakages.find((breakage) => breakage.name === name)!)),
   );
 
+  test('finds everything well again in an apply', async () => {
+    const { stderr } = await lab.ok('apply', '--yes');
+    expect(stderr).toContain('== verifying');
+  });
+
   test('takes a policy against privileged pods for no fault', async () => {
     await withPolicy(
       lab,
@@ -101,11 +106,6 @@ describe('verify', () => {
         ]);
       },
     );
-  });
-
-  test('finds everything well again in an apply', async () => {
-    const { stderr } = await lab.ok('apply', '--yes');
-    expect(stderr).toContain('== verifying');
   });
 
   test('names a host whose hostname is a command, as does status; every other verb refuses it; none runs it', async () => {

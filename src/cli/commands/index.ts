@@ -16,7 +16,7 @@ const skipUnreachable: OptionSpec = {
   default: false,
 };
 const yes: OptionSpec = { flags: '-y, --yes', description: 'do not ask, do it', default: false };
-const skipCheck: OptionSpec = { flags: '--skip-check <check>', description: 'leave a preflight check out', many: true };
+const skipCheck: OptionSpec = { flags: '--skip-check <check>', description: 'leave a check out that is made before the run', many: true };
 const skipping: readonly OptionSpec[] = [skipCheck, { flags: '--skip-phase <phase>', description: 'leave a phase out', many: true }];
 /** Of every command that brings hosts to what the cluster file says. */
 const changing: readonly OptionSpec[] = [yes, ...skipping];

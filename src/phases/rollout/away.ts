@@ -21,7 +21,7 @@ function hasOthers(context: Context, host: Host): boolean {
       isNode(other) &&
       !isAway(context, other) &&
       !isCordoned(context, other) &&
-      (!isTainted(context, other) || isTainted(context, host)),
+      (!isTainted(context, other) || isSetApart(host)),
   );
 }
 
@@ -31,13 +31,13 @@ function isCordoned(context: Context, { name }: Host): boolean {
   return node !== undefined && node.cordoned && !node.cordonedByUs;
 }
 
+/** As a control plane that is no worker: its pods tolerate that. */
+const isSetApart = (host: Host): boolean => nodeTaints(host).some(({ effect }) => effect !== 'PreferNoSchedule');
+
 /** By the cluster file, or by hand. Kubernetes' own taints come and go with what a node is like at the moment. */
 function isTainted(context: Context, host: Host): boolean {
   const found = registeredNodes(context)?.get(host.name)?.taints ?? [];
-  return (
-    nodeTaints(host).some(({ effect }) => effect !== 'PreferNoSchedule') ||
-    found.some((taint) => !taint.startsWith('node.kubernetes.io/') && !taint.endsWith(':PreferNoSchedule'))
-  );
+  return isSetApart(host) || found.some((taint) => !taint.startsWith('node.kubernetes.io/') && !taint.endsWith(':PreferNoSchedule'));
 }
 
 function changesMinor(context: Context, host: Host): boolean {

@@ -73,6 +73,7 @@ describe('the rehearsal of an upgrade', () => {
   test.each([
     ['cordoned', 'cordoned w-2 yes', false],
     ['tainted by hand', 'taint w-2 dedicated=batch:NoSchedule', false],
+    ['cordoned, and it is tainted itself', 'cordoned w-2 yes\ntaint w-1 dedicated=batch:NoSchedule', false],
     ['cordoned by an upgrade', 'cordoned w-2 yes\nupgraded w-2 yes\ntaint w-2 node.kubernetes.io/unschedulable=:NoSchedule', true],
     ['only avoided', 'taint w-2 slow=yes:PreferNoSchedule', true],
   ])('knows whether the pods of a worker move where the only other one is %s', async (_, lines, moves) => {
