@@ -5,11 +5,21 @@ import { bootstrapEnvironment, DATA, etcd as component, ETCDCTL, HAS_SERVED, LOC
 import { etcdMembers, isEtcdMember } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import { stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
+import { stepId, waiting, type Desired, type ScriptAction, type StepId } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { untilDone } from './steps/manifests.ts';
-import { hasData, hasLostData, knownMembers, peerUrl, refuseSplitEtcd, type KnownMembers, type Member } from '../view/members.ts';
+import {
+  dataSize,
+  hasData,
+  hasLostData,
+  knownMembers,
+  peerUrl,
+  refuseSplitEtcd,
+  secondsForData,
+  type KnownMembers,
+  type Member,
+} from '../view/members.ts';
 import { rolledOut } from './rollout/index.ts';
 import { runningOn } from '../view/running.ts';
 import { admissionStep, promotedStep, unitStep } from './steps/step-ids.ts';
@@ -96,7 +106,7 @@ function joinInTurn(
       id: promotedStep(by, host),
       host: by.name,
       summary: `promote ${host.name} when it has caught up`,
-      action: { kind: 'script', script: promoteLearner(host) },
+      action: promoteLearner(host, Math.max(180, context.cluster.rollout.timeoutSeconds) + secondsForData(dataSize(context, by))),
       needs: [unitStep(host, component)],
     };
     before = [promote.id];
@@ -196,11 +206,12 @@ ${untilDone('s_add', 60)}`;
 }
 
 /** Refused by etcd until the learner has all but the newest of its leader's log. */
-function promoteLearner(host: Host): string {
-  return `s_promote() {
+function promoteLearner(host: Host, seconds: number): ScriptAction {
+  const script = `s_promote() {
   s_line=$(${line(host)}) || { echo ${quote(`${host.name} is no member`)}; return 1; }
   case $s_line in *', false') return 0 ;; esac
   ${ETCDCTL} --command-timeout=10s member promote "\${s_line%%,*}"
 }
-${untilDone('s_promote', 180)}`;
+${untilDone('s_promote', seconds)}`;
+  return { kind: 'script', script, timeoutSeconds: seconds };
 }

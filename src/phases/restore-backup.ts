@@ -11,7 +11,7 @@ import type { Host } from '../config/cluster.ts';
 import type { Emit } from '../engine/events.ts';
 import type { Phase } from '../engine/phase.ts';
 import { OPERATOR, stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
-import { keptData, peerUrl, RESTORED_FROM, restoredFrom } from '../view/members.ts';
+import { begunSize, keptData, peerUrl, RESTORED_FROM, restoredFrom, secondsForData } from '../view/members.ts';
 import { stateOf, type Context } from './context/context.ts';
 import { FORGET_IDENTITY } from './foreign/units.ts';
 import { REGISTER, restartAfterRestore } from './nodes.ts';
@@ -49,7 +49,7 @@ export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
     const { cluster } = context;
     const members = etcdMembers(cluster);
     const name = restoreName(context, snapshot);
-    const lacking = members.filter((host) => restoredFrom(context, host)?.name !== name);
+    const lacking = lackingMembers(context, snapshot);
     const servers = controlPlanes(cluster).filter((host) => isLoaded(context, host, 'kube-apiserver.service'));
     const step = (host: Host, slug: string): StepId => stepId(host.name, 'restore', slug);
     const script = (host: Host, slug: string, { summary, text, needs }: Work): Desired => ({
@@ -114,7 +114,7 @@ sync ${RESTORED_FROM}`,
         action: {
           kind: 'wait',
           condition: `${LOCAL_ETCDCTL} --command-timeout=3s endpoint health`,
-          timeoutSeconds: 300,
+          timeoutSeconds: 300 + secondsForData(snapshot.size),
           units: ['etcd.service'],
         },
         needs: installations.map(({ start }) => start!.id),
@@ -183,6 +183,9 @@ function begunWith(context: Context, snapshot: SnapshotToRestore): string | unde
 const restoreName = (context: Context, snapshot: SnapshotToRestore): string =>
   begunWith(context, snapshot) ?? `${prefixOf(snapshot)}${snapshot.run}`;
 
+const lackingMembers = (context: Context, snapshot: SnapshotToRestore): Host[] =>
+  etcdMembers(context.cluster).filter((host) => restoredFrom(context, host)?.name !== restoreName(context, snapshot));
+
 /** What an earlier run with the same backup did is not done again. */
 export const warnOfBegun =
   (snapshot: SnapshotToRestore) =>
@@ -197,8 +200,9 @@ export const warnOfBegun =
 
 /** Throws RESTORE_NO_SPACE (refused) before anything is sent: the snapshot, the data made of it, and a new log lie beside the data for a while. */
 export function refuseWithoutRoom(context: Context, snapshot: SnapshotToRestore): void {
-  const needed = 2 * snapshot.size + LOG_BYTES;
-  for (const { name } of etcdMembers(context.cluster)) {
+  for (const host of lackingMembers(context, snapshot)) {
+    const { name } = host;
+    const needed = 2 * snapshot.size + LOG_BYTES - begunSize(context, host);
     const free = context.facts[name]?.disks.find(({ path }) => path === DATA)?.free;
     if (free === undefined || free >= needed) continue;
     throw new SlipwayError(`${size(free)} are free for ${DATA}, and the data of the backup need ${size(needed)}`, {

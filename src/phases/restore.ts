@@ -9,7 +9,7 @@ import { stepId, type Desired } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { isLoaded } from './rollout/turn.ts';
 import { untilDone } from './steps/manifests.ts';
-import { dataSize, hasData, knownMembers, peerUrl } from '../view/members.ts';
+import { dataSize, secondsForData, hasData, knownMembers, peerUrl } from '../view/members.ts';
 
 export interface RestoreFrom {
   /** The host whose etcd is left. */
@@ -33,7 +33,7 @@ export const restoreMember: Phase<Context> = {
         id: stepId(host.name, 'restore', 'etcd'),
         host: host.name,
         summary: `make ${host.name} the only member of etcd, with the data that it has`,
-        action: { kind: 'script', script: restoreScript(context, host) },
+        action: { kind: 'script', script: restoreScript(context, host), timeoutSeconds: 1800 },
       };
       // Its clients: the API server beside it, and those that have no member of their own.
       const clients = controlPlanes(context.cluster).filter(
@@ -67,7 +67,7 @@ function restoreScript(context: Context, host: Host): Shell {
     etcdctl: LOCAL_ETCDCTL,
     member: quote(`${host.name}=${peerUrl(host)}`),
     api: isControlPlane(host),
-    untilHealthy: untilDone('s_healthy', 120),
+    untilHealthy: untilDone('s_healthy', 120 + secondsForData(dataSize(context, host))),
   });
   return `${restoredData(context, host)}\n${script}`;
 }

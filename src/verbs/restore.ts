@@ -10,6 +10,7 @@ import { etcdMembers } from '../components/topology.ts';
 import type { Cluster } from '../config/cluster.ts';
 import { loadCluster } from '../config/load.ts';
 import { writeClusterFile } from '../config/replace.ts';
+import type { LocalHandler } from '../engine/materials.ts';
 import { runPipeline, type Finish } from '../engine/pipeline.ts';
 import type { SendParameters, SnapshotToRestore } from '../phases/restore-backup.ts';
 import type { RestoreFrom } from '../phases/restore.ts';
@@ -161,7 +162,7 @@ export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: 
     ...pipeline,
     operator: (gathered) => {
       const { materials, local } = pipeline.operator(gathered);
-      return { materials, local: { ...local, 'send-snapshot': (parameters) => send(open, parameters as SendParameters) } };
+      return { materials, local: { ...local, 'send-snapshot': (parameters, doing) => send(parameters as SendParameters, doing) } };
     },
     // The hosts have forgotten those of before, and the apply that follows may find nothing to change.
     record: ({ context }) => renewCopies(open, context),
@@ -173,17 +174,29 @@ export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: 
     await (await open.runner(name)).run(`echo end >>${RESTORED_FROM} && sync ${RESTORED_FROM}`);
   return applied;
 
-  async function send({ runner }: OpenCluster, { host, path }: SendParameters): Promise<void> {
+  async function send({ host, path }: SendParameters, { progress, signal }: Parameters<LocalHandler>[1]): Promise<void> {
     const script = sh`umask 077\ncat >${path}\n[ "$(sha256sum <${path})" = ${`${sha256}  -`} ]`;
-    const { code, stderr } = await (await runner(host)).run(script, { stdin: Readable.from(snapshot.read()), silentMs: SILENCE });
+    const { code, stderr } = await (
+      await open.runner(host)
+    ).run(script, { stdin: Readable.from(telling(snapshot, progress)), silentMs: SILENCE, signal });
     if (code === 0) return;
     throw new SlipwayError(`the snapshot did not arrive whole on ${host}`, {
       code: 'RESTORE_NOT_SENT',
       category: 'failed',
       where: { host },
       evidence: stderr.trim(),
-      hint: 'run the same command again: it goes on from here',
+      hint: 'run the same command again: it is sent anew',
     });
+  }
+}
+
+/** The bytes of a snapshot; `progress` hears of every tenth that was taken. */
+async function* telling({ read, size }: Snapshot, progress: (text: string) => void): AsyncGenerator<Uint8Array> {
+  let [taken, told] = [0, 0];
+  for await (const chunk of read()) {
+    yield chunk;
+    const percent = 10 * Math.floor((10 * (taken += chunk.length)) / size);
+    if (percent > told) progress(`${(told = percent)} % sent`);
   }
 }
 

@@ -22,7 +22,8 @@ export const RESTORED_FROM = '/var/lib/etcd/restored-from';
 
 /**
  * Prints `data` on a host that has etcd's data, `gone` where there were some, `size BYTES` of them, and on a control plane all members, when etcd answers;
- * `restored NAME` and `restored end` of a restore from a backup, `kept NAME` for data that a restore has put aside, and `NOSPACE` where etcd takes no more
+ * `restored NAME` and `restored end` of a restore from a backup, `kept NAME` for data that a restore has put aside, `begun BYTES` for
+ * what one that was stopped had sent or made, and `NOSPACE` where etcd takes no more
  * writes for want of space.
  */
 export const MEMBERS_PROBE = {
@@ -31,6 +32,7 @@ export const MEMBERS_PROBE = {
 stat -c 'size %s' /var/lib/etcd/member/snap/db 2>/dev/null
 sed 's/^/restored /' ${RESTORED_FROM} 2>/dev/null
 ls /var/lib/etcd 2>/dev/null | sed -n 's/^before-restore-/kept &/p'
+for s_p in /var/lib/etcd/restore.db /var/lib/etcd/restored; do [ ! -e $s_p ] || echo "begun $(du -s -B1 $s_p | cut -f 1)"; done
 [ ! -d /var/lib/etcd/member ] || timeout 3 bash -c 'exec 3<>/dev/tcp/127.0.0.1/2381 && printf "GET /health HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3' 2>/dev/null | grep -o NOSPACE
 [ ! -s /etc/kubernetes/pki/apiserver-etcd-client.key ] || timeout 8 ${ETCDCTL} --dial-timeout=2s --command-timeout=5s member list -w simple 2>/dev/null | sed 's/^/member, /'`,
 };
@@ -57,6 +59,13 @@ export function dataSize(observed: Pick<Observed, 'states'>, host: Host): number
   const [, bytes = '0'] = linesFrom(observed, host).flatMap((line) => /^size (\d{1,15})$/.exec(line) ?? []);
   return Number(bytes);
 }
+
+/** Bytes that a stopped restore has left on a host, and that the next one writes over. */
+export const begunSize = (observed: Pick<Observed, 'states'>, host: Host): number =>
+  linesFrom(observed, host).reduce((sum, line) => sum + Number(/^begun (\d{1,15})$/.exec(line)?.[1] ?? 0), 0);
+
+/** Seconds more that etcd gets to receive or load a database of so many bytes: 10 MiB in each, counted in whole GiB so that a plan stays the same while it grows. */
+export const secondsForData = (bytes: number): number => 100 * Math.floor(bytes / 2 ** 30);
 
 /** The restore from a backup that a host has its data from, and whether that came to its end. */
 export function restoredFrom(observed: Pick<Observed, 'states'>, host: Host): { name: string; ended: boolean } | undefined {

@@ -5,6 +5,7 @@ import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { killedAt, whenDone } from '../helpers/apply.ts';
+import { END_DEAD, mountDead } from '../helpers/dead-mount.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { refused } from '../helpers/refused.ts';
 
@@ -52,6 +53,15 @@ describe('backups of three control planes', () => {
     expect(await status()).toMatch(/the backup of \d+ s ago failed: .*no space left on device/i);
     expect(Object.values(await lab.everywhere('ls -A /srv/backup'))).toEqual(['', '', '']);
     await lab.everywhere('umount /srv/backup');
+    await due(SERVERS);
+    expect(await status()).not.toContain('failed');
+  });
+
+  test('fail where the server of a place is gone, and the next one is made', async () => {
+    await lab.everywhere(mountDead('/srv/backup'));
+    await Promise.all(SERVERS.map((host) => lab.on(host, 'systemctl start slipway-backup || :')));
+    expect(await status()).toMatch(/ago failed: .*\/srv\/backup does not answer/);
+    await lab.everywhere(`umount -c /srv/backup && ${END_DEAD}`);
     await due(SERVERS);
     expect(await status()).not.toContain('failed');
   });

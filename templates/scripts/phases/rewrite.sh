@@ -2,12 +2,17 @@
 # written, also when nothing of it has changed. What somebody else has written or deleted meanwhile is refused, and needs it no more. It fails when a pass leaves as
 # many as there were, and names them. `s_etcdctl` is defined ahead of it.
 
-# Prints KIND/NAMESPACE/NAME of each, which etcdctl has in the line before a value; and `@all` if that was all. Silence must not pass for none.
-s_all_of() { s_etcdctl --command-timeout=300s get --prefix "/registry/$1/"; }
-s_former() {
-  { s_all_of secrets && s_all_of configmaps && printf '\n@all\n'; } |
-    LC_ALL=C grep -a -B 1 -e "^$MARK" -e '^@all$' | LC_ALL=C sed -n 's|^/registry/||p; /^@all$/p'
+# `s_former` prints KIND/NAMESPACE/NAME of each, which etcdctl has in the line before a value; and `@all` if that was all. Silence must not pass for none.
+s_values() {
+  for s_kind in secrets configmaps; do
+    # A namespace at a time: etcd holds an answer in memory, and sends none above 2 GiB.
+    s_keys=$(s_etcdctl --command-timeout=300s get --prefix --keys-only "/registry/$s_kind/") || return
+    s_spaces=$(printf '%s\n' "$s_keys" | cut -s -d / -f 4 | uniq) || return
+    for s_space in $s_spaces; do s_etcdctl --command-timeout=300s get --prefix "/registry/$s_kind/$s_space/" || return; done
+  done
+  printf '\n@all\n'
 }
+s_former() { s_values | LC_ALL=C grep -a -B 1 -e "^$MARK" -e '^@all$' | LC_ALL=C sed -n 's|^/registry/||p; /^@all$/p'; }
 s_pass() {
   for s_space in $(printf '%s\n' "$s_left" | cut -d / -f 2 | sort -u); do
     $KUBECTL -n "$s_space" get secrets,configmaps --show-managed-fields -o json | $KUBECTL replace -f - 2>&1 >/dev/null || :

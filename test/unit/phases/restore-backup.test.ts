@@ -101,6 +101,9 @@ describe('a restore from a backup', () => {
       }
     };
     expect(code(() => refuseWithoutRoom({ ...members, facts }, snapshot))).toBe('RESTORE_NO_SPACE');
+    // What a run that was stopped has taken of the room is not asked for again.
+    for (const lines of [`begun ${2 ** 30}\nbegun ${2 ** 29}`, `restored restore-${snapshot.sha256.slice(0, 16)}-r0`])
+      expect(code(() => refuseWithoutRoom({ ...saying({ [first]: lines }), facts }, snapshot))).toBeUndefined();
     const manifest = { cluster: 'production', kubernetes: '1.36.3' } as Parameters<typeof refuseOtherCluster>[1];
     const judge = (name: string, version: string): string | undefined =>
       code(() => refuseOtherCluster({ name, kubernetes: { ...members.cluster.kubernetes, version } }, manifest));
