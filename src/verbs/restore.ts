@@ -176,9 +176,8 @@ export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: 
 
   async function send({ host, path }: SendParameters, { progress, signal }: Parameters<LocalHandler>[1]): Promise<void> {
     const script = sh`umask 077\ncat >${path}\n[ "$(sha256sum <${path})" = ${`${sha256}  -`} ]`;
-    const { code, stderr } = await (
-      await open.runner(host)
-    ).run(script, { stdin: Readable.from(telling(snapshot, progress)), silentMs: SILENCE, signal });
+    const stdin = Readable.from(telling(snapshot, (percent) => progress(`${host} has ${percent} % of the snapshot`)));
+    const { code, stderr } = await (await open.runner(host)).run(script, { stdin, silentMs: SILENCE, signal });
     if (code === 0) return;
     throw new SlipwayError(`the snapshot did not arrive whole on ${host}`, {
       code: 'RESTORE_NOT_SENT',
@@ -191,12 +190,12 @@ export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: 
 }
 
 /** The bytes of a snapshot; `progress` hears of every tenth that was taken. */
-async function* telling({ read, size }: Snapshot, progress: (text: string) => void): AsyncGenerator<Uint8Array> {
+async function* telling({ read, size }: Snapshot, progress: (percent: number) => void): AsyncGenerator<Uint8Array> {
   let [taken, told] = [0, 0];
   for await (const chunk of read()) {
     yield chunk;
     const percent = 10 * Math.floor((10 * (taken += chunk.length)) / size);
-    if (percent > told) progress(`${(told = percent)} % sent`);
+    if (percent > told) progress((told = percent));
   }
 }
 

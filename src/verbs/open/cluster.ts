@@ -135,7 +135,7 @@ function refuseUnknownChecks(ids: readonly string[], verb: string): void {
   const unknown = ids.find((id) => !known.includes(id));
   if (unknown === undefined) return;
   const guess = didYouMean(unknown, known);
-  throw new SlipwayError(`there is no preflight check ${unknown}`, {
+  throw new SlipwayError(`there is no check ${unknown}`, {
     code: 'CHECK_UNKNOWN',
     category: 'usage',
     hint: guess === undefined ? `there are ${known.join(', ')}` : `did you mean ${guess}?`,
