@@ -26,7 +26,7 @@ const managers = {
 } as const;
 
 /** What every boot takes away: whether pods are still in that network is for flanneld to say. */
-const CNI_CONFIG = '/etc/cni/net.d/10-slipway.conflist';
+export const CNI_CONFIG = '/etc/cni/net.d/10-slipway.conflist';
 const AT_BOOT = '/etc/tmpfiles.d/slipway-cni.conf';
 
 /** etcd as the store: `user` may read and write below `prefix`, and nothing else. */

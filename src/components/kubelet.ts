@@ -18,6 +18,8 @@ const DROP_INS = '/var/lib/kubelet/config.d';
  */
 const SERVING_AUTHORITY = 'kubelet-server';
 const LOGIND = '/etc/systemd/logind.conf.d';
+/** The last name counts, and unattended-upgrades has a file that allows 30 s: https://github.com/kubernetes/kubernetes/issues/102818 */
+const LOGIND_FILE = `${LOGIND}/zz-slipway.conf`;
 
 /** Its own default. */
 const MOST_PODS = 110;
@@ -38,7 +40,7 @@ export const kubelet: Component = {
   summary: 'The agent that runs a node’s pods.',
   runsOn: isNode,
   rollout: 'batches',
-  ownedPaths: ['/var/lib/kubelet/config.yaml', DROP_INS, `${UNITS}/kubelet.service`, `${LOGIND}/slipway.conf`],
+  ownedPaths: ['/var/lib/kubelet/config.yaml', DROP_INS, `${UNITS}/kubelet.service`, LOGIND_FILE],
   sharedPaths: ['/var/lib/kubelet'],
   leaves: { chains: ['KUBE'], data: ['/var/lib/kubelet', '/var/log/pods'], mounts: ['/var/lib/kubelet/*'] },
   declare({ cluster, host, facts, versions }) {
@@ -79,7 +81,7 @@ export const kubelet: Component = {
           },
         },
         {
-          path: `${LOGIND}/slipway.conf`,
+          path: LOGIND_FILE,
           from: { template: 'kubelet/logind.conf.hbs', data: { seconds: SHUTDOWN.all } },
           mode: '0644',
         },

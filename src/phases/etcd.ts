@@ -158,7 +158,7 @@ function refuseLostData(context: Context, known: KnownMembers | undefined): void
     category: 'refused',
     where: { host: lost.name },
     hint:
-      `if its disk is not mounted, mount it: etcd starts then by itself. If the data are gone for good: slipway remove ${lost.name} --dead, write it to ` +
+      `if its disk is not mounted, mount it: etcd starts then by itself, or with slipway repair. If the data are gone for good: slipway remove ${lost.name} --dead, write it to ` +
       `the cluster file again, then slipway join ${lost.name}; where no other member is left, restore a backup`,
   });
 }

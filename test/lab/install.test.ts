@@ -47,6 +47,9 @@ describe('a six-line cluster file on three fresh hosts', () => {
   let lab: TestLab;
   beforeAll(async () => {
     lab = await testLab('install');
+    // As the package unattended-upgrades has it.
+    const rival = '/usr/lib/systemd/logind.conf.d/unattended-upgrades-logind-maxdelay.conf';
+    await lab.on('w-1', `printf '[Login]\\nInhibitDelayMaxSec=30\\n' | install -D -m 0644 /dev/stdin ${rival}`);
     const written = await readFile(join(lab.directory, 'cluster.yaml'), 'utf8');
     const [cp, w1, w2] = [...written.matchAll(/address: ([\d.]+)/g)].map((match) => match[1]!);
     await writeFile(

@@ -1,3 +1,4 @@
+import { CNI_CONFIG } from '../../components/flanneld.ts';
 import { finding, isOurs, list, perHost, type PreflightCheck } from './preflight.ts';
 
 /** How each kind of installation is taken away by its own means. */
@@ -38,8 +39,16 @@ export const leftovers: PreflightCheck = {
       const foreign = (path: string): boolean => !(isOurs(facts) && path.endsWith('.service'));
       const containerd = facts.containerdBeside ? paths('containerd') : [];
       const units = [...paths('unit'), ...(facts.containerdBeside ? [] : paths('containerd'))].filter(foreign);
+      // Those before ours in the order of names are in force always, and meant to be: Multus, for one.
+      const standby = isOurs(facts) ? paths('cni').filter((path) => path > CNI_CONFIG) : [];
       return [
         ...known,
+        standby.length === 0
+          ? undefined
+          : finding('warning', name, {
+              what: `after a boot, until flanneld is ready, pods would get their network from ${list(standby)}`,
+              hint: 'Remove the file, or give its program another directory: such pods are cut off from the cluster until they are deleted.',
+            }),
         ...(known.length > 0 || isOurs(facts) ? [] : Object.entries(unclear))
           .filter(([of]) => paths(of).length > 0)
           .map(([of, { what, hint }]) => finding('error', name, { what: `${what}: ${list(paths(of))}`, hint })),

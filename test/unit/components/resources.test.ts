@@ -34,7 +34,7 @@ describe('a kubelet', () => {
   });
 
   test('has as long for a shutdown as logind lets it', () => {
-    const [, seconds] = /InhibitDelayMaxSec=(\d+)/.exec(contentsOf('w-1')['/etc/systemd/logind.conf.d/slipway.conf']!)!;
+    const [, seconds] = /InhibitDelayMaxSec=(\d+)/.exec(contentsOf('w-1')['/etc/systemd/logind.conf.d/zz-slipway.conf']!)!;
     expect(config()).toMatchObject({ shutdownGracePeriod: `${seconds}s` });
   });
 });

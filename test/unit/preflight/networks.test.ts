@@ -99,6 +99,13 @@ describe('leftovers', () => {
     expect(findings({ facts: { 'w-1': all(unclear, ours) } })).toEqual([]);
   });
 
+  test('a network configuration that came later is in force while ours is not there', () => {
+    const later = traces(['cni', '/etc/cni/net.d/10-slipway.conflist'], ['cni', '/etc/cni/net.d/87-podman-bridge.conflist']);
+    expect(findings({ facts: { 'w-1': all(later, ours) } })).toEqual([
+      expect.stringMatching(/^warning leftovers \[w-1\] after a boot, .* from \/etc\/cni\/net.d\/87-podman-bridge.conflist -> /),
+    ]);
+  });
+
   test('every kind that the script knows has a way out of its own', () => {
     const kinds = [
       'kubeadm',
