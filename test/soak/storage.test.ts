@@ -13,10 +13,10 @@ const MOUNT = `set -e
 mkdir -p ${VOLUME}
 for d in ${VOLUME} /mnt/theirs; do mount -t nfs -o vers=3,nolock,hard,nosharecache 127.0.0.1:/srv/export $d; done`;
 
-/** A process of a unit in this slice that has written to `directory` what no server takes any more: it holds that until it ends, and then waits. */
+/** A process in this slice that has written to `directory` what no server takes any more, and waits for one where no signal reaches it. */
 const stranded = (directory: string, slice: string): string => `set -e
-systemd-run --quiet --slice ${slice} sh -c 'exec 5>${directory}/written; iptables -w -I INPUT -p tcp --dport 2049 -j DROP; echo more >&5; : >/run/written; exec sleep infinity'
-until rm /run/written 2>/dev/null; do sleep 0.2; done`;
+systemd-run --quiet --unit stranded --slice ${slice} sh -c 'exec 5>${directory}/written; iptables -w -I INPUT -p tcp --dport 2049 -j DROP; : >/run/cut; echo more >&5'
+until [ -e /run/cut ] && grep -q '^State:.D' /proc/$(systemctl show -P MainPID stranded)/status; do sleep 0.2; done`;
 
 describe('reset of a node whose server of NFS is gone', () => {
   let lab: TestLab;
