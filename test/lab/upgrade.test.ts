@@ -70,12 +70,17 @@ describe('an upgrade that was killed when the control plane had had its turn', (
   });
 
   test('was refused without room for both versions', async () => {
+    // The same contents on a small file system.
     await lab.on(
       'w-1',
-      'mkdir /mnt/opt && mount --bind /opt /mnt/opt && mount --make-private /mnt/opt && mount -t tmpfs -o size=300m,mode=0755 tmpfs /opt',
+      `set -e
+mkdir /mnt/opt; mount --bind /opt/slipway /mnt/opt; mount --make-private /mnt/opt; mount -t tmpfs -o size=300m,mode=0755 tmpfs /opt/slipway
+cd /mnt/opt
+for d in *; do if [ -L $d ]; then cp -P $d /opt/slipway; else mkdir /opt/slipway/$d; mount --bind $d /opt/slipway/$d; fi; done`,
     );
-    await lab.on('w-1', 'for d in /mnt/opt/*; do mkdir /opt/${d##*/} && mount --bind $d /opt/${d##*/}; done');
-    await refused(lab, [`upgrade --to ${NEW} --yes`], { code: 'UPGRADE_ROOM' }).finally(() => lab.on('w-1', 'umount -Rl /opt /mnt/opt'));
+    await refused(lab, [`upgrade --to ${NEW} --yes`], { code: 'UPGRADE_ROOM' }).finally(() =>
+      lab.on('w-1', 'umount -Rl /opt/slipway /mnt/opt'),
+    );
   });
 
   test.each([
