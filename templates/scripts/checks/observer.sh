@@ -35,7 +35,7 @@ s_jobs=
 trap s_clean EXIT
 trap 'exit 143' HUP INT TERM PIPE
 # The end of the input is the word to stop, at any moment.
-( while read -r s_x <&3; do :; done; ! s_child self || kill -TERM "$s_me" ) 9>&- & s_jobs=$!
+( while read -r s_x <&3; do :; done; ! s_child self || kill -TERM "$s_me" ) 9>&- & s_jobs=$! s_listener=$!
 # A trap is heeded while waiting, not while a command runs.
 s_run() { "$@" </dev/null 9>&- & s_p=$!; s_jobs="$s_jobs $s_p"; wait "$s_p"; }
 
@@ -85,4 +85,5 @@ for s_w in $WORK; do ( s_work "$s_w" ) >"$s_d/$s_w" 2>&1 </dev/null 9>&- & s_job
 wait $s_waits
 for s_w in old $WORK; do echo "@work $s_w"; cat "$s_d/$s_w"; echo; done
 echo '@finished'
-while :; do s_run sleep 3600; done
+# No process is started for this: one that was begun just as the word came would be left behind.
+wait "$s_listener"
