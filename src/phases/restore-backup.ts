@@ -11,7 +11,7 @@ import type { Host } from '../config/cluster.ts';
 import type { Emit } from '../engine/events.ts';
 import type { Phase } from '../engine/phase.ts';
 import { OPERATOR, stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
-import { begunSize, keptData, peerUrl, RESTORED_FROM, restoredFrom, secondsForData } from '../view/members.ts';
+import { begunSize, keptData, peerUrl, RESTORED_FROM, restoredFrom, secondsForData, SENT } from '../view/members.ts';
 import { stateOf, type Context } from './context/context.ts';
 import { FORGET_IDENTITY } from './foreign/units.ts';
 import { REGISTER, restartAfterRestore } from './nodes.ts';
@@ -38,8 +38,6 @@ interface Work {
   needs: StepId[];
 }
 
-const SENT = `${DATA}/restore.db`;
-
 /** All members get their data from one snapshot. Nothing is stopped before all of them have it, and the API serves again only when etcd does. */
 export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
   id: 'restore-backup',
@@ -49,7 +47,7 @@ export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
     const { cluster } = context;
     const members = etcdMembers(cluster);
     const name = restoreName(context, snapshot);
-    const lacking = lackingMembers(context, snapshot);
+    const lacking = lackingMembers(context, name);
     const servers = controlPlanes(cluster).filter((host) => isLoaded(context, host, 'kube-apiserver.service'));
     const step = (host: Host, slug: string): StepId => stepId(host.name, 'restore', slug);
     const script = (host: Host, slug: string, { summary, text, needs }: Work): Desired => ({
@@ -183,8 +181,9 @@ function begunWith(context: Context, snapshot: SnapshotToRestore): string | unde
 const restoreName = (context: Context, snapshot: SnapshotToRestore): string =>
   begunWith(context, snapshot) ?? `${prefixOf(snapshot)}${snapshot.run}`;
 
-const lackingMembers = (context: Context, snapshot: SnapshotToRestore): Host[] =>
-  etcdMembers(context.cluster).filter((host) => restoredFrom(context, host)?.name !== restoreName(context, snapshot));
+/** Those that do not have their data from the restore of this name. */
+const lackingMembers = (context: Context, name: string): Host[] =>
+  etcdMembers(context.cluster).filter((host) => restoredFrom(context, host)?.name !== name);
 
 /** What an earlier run with the same backup did is not done again. */
 export const warnOfBegun =
@@ -200,7 +199,7 @@ export const warnOfBegun =
 
 /** Throws RESTORE_NO_SPACE (refused) before anything is sent: the snapshot, the data made of it, and a new log lie beside the data for a while. */
 export function refuseWithoutRoom(context: Context, snapshot: SnapshotToRestore): void {
-  for (const host of lackingMembers(context, snapshot)) {
+  for (const host of lackingMembers(context, restoreName(context, snapshot))) {
     const { name } = host;
     const needed = 2 * snapshot.size + LOG_BYTES - begunSize(context, host);
     const free = context.facts[name]?.disks.find(({ path }) => path === DATA)?.free;

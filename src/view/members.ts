@@ -20,11 +20,13 @@ export interface Member {
 /** Which restore from a backup a member has its data from; a second line, `end`, when that restore came to its end. */
 export const RESTORED_FROM = '/var/lib/etcd/restored-from';
 
+/** Where a restore puts the snapshot that it sends to a member. */
+export const SENT = '/var/lib/etcd/restore.db';
+
 /**
  * Prints `data` on a host that has etcd's data, `gone` where there were some, `size BYTES` of them, and on a control plane all members, when etcd answers;
  * `restored NAME` and `restored end` of a restore from a backup, `kept NAME` for data that a restore has put aside, `begun BYTES` for
- * what one that was stopped had sent or made, and `NOSPACE` where etcd takes no more
- * writes for want of space.
+ * what one that was stopped had sent or made, and `NOSPACE` where etcd takes no more writes for want of space.
  */
 export const MEMBERS_PROBE = {
   name: 'members',
@@ -32,7 +34,7 @@ export const MEMBERS_PROBE = {
 stat -c 'size %s' /var/lib/etcd/member/snap/db 2>/dev/null
 sed 's/^/restored /' ${RESTORED_FROM} 2>/dev/null
 ls /var/lib/etcd 2>/dev/null | sed -n 's/^before-restore-/kept &/p'
-for s_p in /var/lib/etcd/restore.db /var/lib/etcd/restored; do [ ! -e $s_p ] || echo "begun $(du -s -B1 $s_p | cut -f 1)"; done
+for s_p in ${SENT} /var/lib/etcd/restored; do [ ! -e $s_p ] || echo "begun $(du -s -B1 $s_p | cut -f 1)"; done
 [ ! -d /var/lib/etcd/member ] || timeout 3 bash -c 'exec 3<>/dev/tcp/127.0.0.1/2381 && printf "GET /health HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3' 2>/dev/null | grep -o NOSPACE
 [ ! -s /etc/kubernetes/pki/apiserver-etcd-client.key ] || timeout 8 ${ETCDCTL} --dial-timeout=2s --command-timeout=5s member list -w simple 2>/dev/null | sed 's/^/member, /'`,
 };

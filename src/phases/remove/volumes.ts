@@ -1,11 +1,18 @@
 import { quote, type Shell } from '../../base/quote.ts';
-import { scriptOf } from '../../base/scripts.ts';
 import { KUBECTL } from '../../components/topology.ts';
+import { untilDone } from '../steps/manifests.ts';
 
-const functions = (node: string): Shell => scriptOf('phases/volumes', { KUBECTL, NODE: node });
+type Field = 'volumesInUse' | 'volumesAttached';
+
+/** Succeeds while the status of a node lists volumes in this field. */
+const lists = (node: string, field: Field): Shell =>
+  `[ -n "$(${KUBECTL} get node ${quote(node)} --ignore-not-found --request-timeout=10s -o jsonpath=${quote(`{.status.${field}}`)})" ]`;
+
+/** Waits until it lists none. Not for ever, and not to fail: a pod of a DaemonSet keeps its own, and Kubernetes takes any from a node that is gone, six minutes later. */
+const released = (node: string, field: Field): Shell => `(${untilDone(`! ${lists(node, field)}`, 60)}) || :`;
 
 /** A drain ends when pods are gone; their kubelet gives up their volumes after that, and tells of it some seconds later. */
-export const awaitUnmounted = (node: string): Shell => `${functions(node)}s_released volumesInUse`;
+export const awaitUnmounted = (node: string): Shell => released(node, 'volumesInUse');
 
 /** Deletes what the API has of pods on a node that runs none any more. */
 export const deletePods = (node: string): Shell =>
@@ -16,8 +23,8 @@ export const deletePods = (node: string): Shell =>
  *
  * @see https://kubernetes.io/docs/concepts/cluster-administration/node-shutdown/#non-graceful-node-shutdown
  */
-export const detachVolumes = (node: string): Shell => `${functions(node)}if s_volumes volumesAttached; then
-  ${KUBECTL} taint --overwrite node "$NODE" node.kubernetes.io/out-of-service=removed:NoExecute
+export const detachVolumes = (node: string): Shell => `if ${lists(node, 'volumesAttached')}; then
+  ${KUBECTL} taint --overwrite node ${quote(node)} node.kubernetes.io/out-of-service=removed:NoExecute
   ${deletePods(node)}
-  s_released volumesAttached
+  ${released(node, 'volumesAttached')}
 fi`;
