@@ -85,6 +85,12 @@ export async function losePower({ name }: Pick<TestLab, 'name'>, ...hosts: reado
   for (const host of hosts) await powerOn({ name, host });
 }
 
+/** The same of one host, until it has booted, however well: an emulated one takes minutes. */
+export async function bootAfterLoss(lab: TestLab, host: string): Promise<void> {
+  await losePower(lab, host);
+  await lab.on(host, 'timeout 600 systemctl is-system-running --wait || :');
+}
+
 /** For the table at the end of a run. */
 async function tellMade(what: 'lab' | 'restored' | 'installation'): Promise<void> {
   const file = process.env['SLIPWAY_TEST_MADE'];

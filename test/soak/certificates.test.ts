@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { appendFile, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { ETCDCTL } from '../../src/components/etcd.ts';
 import { KUBELET_IDENTITY } from '../../src/components/kubelet.ts';
 import { KUBECTL, PKI } from '../../src/components/topology.ts';
 import { parseInventory } from '../../src/pki/inventory.ts';
@@ -10,14 +9,13 @@ import { isSecret, stageOf, type Rotatable, type Stage } from '../../src/pki/rot
 import { installClient, MODES, startClients } from '../helpers/api-client.ts';
 import { killedAt } from '../helpers/apply.ts';
 import { company } from '../helpers/company.ts';
+import { KEYS } from '../helpers/encryption-keys.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
 import { losePower, slipwayIn, testLab, type TestLab } from '../helpers/lab.ts';
 
 const hosts = ['cp-1', 'cp-2', 'cp-3', 'w-1'];
 /** When every unit of ours was started. */
 const STARTED = "systemctl show -p Id,ActiveEnterTimestampMonotonic 'kube*' 'etcd.service' 'flanneld*' 'slipway*' containerd.service";
-/** The keys that values in etcd name. */
-const KEYS = `${ETCDCTL} get --prefix /registry --print-value-only | grep -ao '^k8s:enc:secretbox:v1:[^:]*' | sort -u`;
 
 describe('the certificates of a cluster', () => {
   let lab: TestLab;

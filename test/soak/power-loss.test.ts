@@ -6,7 +6,7 @@ import { STATE_COPIES } from '../../src/components/backup.ts';
 import { VAR } from '../../src/engine/state.ts';
 import { difference, FINGERPRINT } from '../helpers/fingerprint.ts';
 import { well } from '../helpers/installed-lab.ts';
-import { losePower, testLab, type TestLab } from '../helpers/lab.ts';
+import { bootAfterLoss, testLab, type TestLab } from '../helpers/lab.ts';
 
 /** The worst that a kernel may do, for as long as the test needs: until the next boot it writes to the disk only what somebody flushes. */
 const LAZY = `sync
@@ -29,17 +29,12 @@ describe('a virtual machine that loses its power as soon as a run has ended', ()
   });
   afterAll(() => lab.down());
 
-  async function bootAfterLoss(): Promise<void> {
-    await losePower(lab, 'w-1');
-    await lab.on('w-1', 'timeout 600 systemctl is-system-running --wait || :');
-  }
-
   test('has its record, and what was replaced', async () => {
     await lab.on('w-1', LAZY);
     await lab.ok('apply', '--yes');
     const kept = await lab.on('w-1', KEPT);
     expect(kept).toContain(`/before/files${THEIRS}`);
-    await bootAfterLoss();
+    await bootAfterLoss(lab, 'w-1');
     expect(difference(kept, await lab.on('w-1', KEPT))).toEqual([]);
   });
 
@@ -53,14 +48,14 @@ describe('a virtual machine that loses its power as soon as a run has ended', ()
     const script = scriptOf('verbs/copy-state', { KNOWN: '', PLACE: STATE_COPIES, NAME: 'copy', SHA: sha256Of('sealed') });
     await lab.on('w-1', LAZY);
     await lab.on('w-1', sh`printf sealed | sh -c ${script}`);
-    await bootAfterLoss();
+    await bootAfterLoss(lab, 'w-1');
     expect(await lab.on('w-1', `cat ${STATE_COPIES}/copy.age`)).toBe('sealed');
   });
 
   test('stays given back', async () => {
     await lab.on('w-1', LAZY);
     await lab.ok('reset', '--confirm', lab.name);
-    await bootAfterLoss();
+    await bootAfterLoss(lab, 'w-1');
     expect(difference(found, await lab.on('w-1', FINGERPRINT))).toEqual([]);
   });
 });

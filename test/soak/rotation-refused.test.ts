@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { ETCDCTL } from '../../src/components/etcd.ts';
+import { KEYS } from '../helpers/encryption-keys.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { withPolicy } from '../helpers/policy.ts';
 
@@ -9,8 +9,6 @@ beforeAll(async () => {
   await lab.ok('apply', '--yes');
 });
 afterAll(() => lab.down());
-
-const KEYS = `for kind in secrets configmaps; do ${ETCDCTL} get --prefix /registry/$kind/; done | grep -ao '^k8s:enc:secretbox:v1:[^:]*' | sort -u`;
 
 test('a rotation names the Secret that a policy does not let it write, keeps its key, and goes on without the policy', async () => {
   await lab.kubectl('create secret generic frozen --from-literal=word=kept');

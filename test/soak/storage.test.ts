@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { losePower, testLab, type TestLab } from '../helpers/lab.ts';
+import { bootAfterLoss, testLab, type TestLab } from '../helpers/lab.ts';
 
 /** The node is its own server of NFS. */
 const SERVER = `set -e
@@ -26,10 +26,6 @@ describe('reset of a node whose server of NFS is gone', () => {
   });
   afterAll(() => lab.down());
 
-  async function boot(): Promise<void> {
-    await losePower(lab, 'w-1');
-    await lab.on('w-1', 'timeout 600 systemctl is-system-running --wait || :');
-  }
   const left = (): Promise<string> => lab.on('w-1', 'ls -d /var/lib/kubelet /var/lib/slipway 2>/dev/null; cat /srv/export/file');
 
   test('detaches its volumes, and does not wait for what others have to write', async () => {
@@ -41,12 +37,12 @@ describe('reset of a node whose server of NFS is gone', () => {
   });
 
   test('says what to do about a pod that cannot end, and that helps', async () => {
-    await boot();
+    await bootAfterLoss(lab, 'w-1');
     await lab.ok('apply', '--yes');
     await lab.on('w-1', `${MOUNT}\n${stranded(VOLUME, 'kubepods.slice')}`);
     const { exitCode, stderr } = await lab.slipway('reset', '--confirm', lab.name);
     expect({ exitCode, stderr }).toEqual({ exitCode: 1, stderr: expect.stringContaining('reboot the host') });
-    await boot();
+    await bootAfterLoss(lab, 'w-1');
     await lab.ok('reset', '--confirm', lab.name);
     expect(await left()).toBe('kept');
   });
