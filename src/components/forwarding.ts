@@ -1,4 +1,6 @@
+import { contains } from '../config/addresses.ts';
 import type { Cluster } from '../config/cluster.ts';
+import type { Facts } from '../facts/facts.ts';
 import type { Component, FileSpec, PackageUse, PortSpec } from './component.ts';
 import { flannelLinks } from './flanneld.ts';
 import { isNode, nodeAddress, servers, UNITS } from './topology.ts';
@@ -96,6 +98,11 @@ export function admitted(cluster: Cluster, { from, pods }: Pick<PortSpec, 'from'
   return servers(cluster)
     .map((host) => `${nodeAddress(host)}/32`)
     .sort();
+}
+
+/** Whether an installed host has yet to be told to let this address in: to that port, or to any. */
+export function keepsOut({ firewall }: Facts, address: string, port?: number): boolean {
+  return firewall.admitted?.some((one) => (port ?? one.port) === one.port && contains(one.cidr, address)) === false;
 }
 
 interface Opening extends Pick<PortSpec, 'protocol' | 'port'> {

@@ -90,8 +90,10 @@ export interface Facts {
     ufw: boolean;
     docker: boolean;
     nftablesService: boolean;
-    /** Base chains whose policy is drop, iptables' own among them (`ip filter FORWARD`). */
+    /** Base chains that drop by their policy or, what comes in, by a rule against all; iptables' own among them (`ip filter FORWARD`). */
     dropChains?: readonly { family: string; table: string; chain: string; hook: 'input' | 'forward' }[] | undefined;
+    /** Whom the host was last told to let in; undefined: it never was. */
+    admitted?: readonly { cidr: string; port: number }[] | undefined;
   };
   /** fapolicyd is at work, and no rule of it speaks of our programs. */
   fapolicyd?: boolean | undefined;

@@ -20,7 +20,8 @@ export function readLinks(lines: readonly string[], addresses: Addresses): Facts
   return lines.flatMap((line) => {
     const [, name, flags, mtu] = /^\d+: ([^:@]+)(?:@[^:]+)?: <([^>]*)>.* mtu (\d+)/.exec(line) ?? [];
     if (!values.isInterfaceName(name)) return [];
-    const mac = /link\/\S+ ((?:[\da-f]{2}:){5}[\da-f]{2})/.exec(line)?.[1] ?? '';
+    // Not the beginning of a longer address: that of InfiniBand is the same on many machines.
+    const mac = /link\/\S+ ((?:[\da-f]{2}:){5}[\da-f]{2})(?!:)/.exec(line)?.[1] ?? '';
     return [{ name, mac, mtu: values.wholeNumber(mtu), up: flags!.split(',').includes('UP'), addresses: addresses.get(name) ?? [] }];
   });
 }
@@ -70,7 +71,7 @@ export function readSockets(lines: readonly string[]): Facts['listening'] {
   });
 }
 
-/** Base chains of `nft list chains`, and the `-P` lines of `iptables -S`. */
+/** Base chains of `nft list chains`, some with their `last` rule; of `iptables -S` the policies, and rules of INPUT against all. */
 export function readChains(lines: readonly string[]): {
   forwardPolicy: 'ACCEPT' | 'DROP' | undefined;
   drop: NonNullable<Facts['firewall']['dropChains']>;
@@ -81,23 +82,33 @@ export function readChains(lines: readonly string[]): {
   const see = (hook: string, policy: string): void => {
     if (family === 'ip' && table === 'filter' && chain === 'FORWARD')
       forwardPolicy = policy === 'drop' || forwardPolicy === 'DROP' ? 'DROP' : 'ACCEPT';
-    if (policy === 'drop' && (hook === 'input' || hook === 'forward') && ['ip', 'inet'].includes(family))
+    const isKnown = drop.some((one) => one.family === family && one.table === table && one.chain === chain);
+    if (policy === 'drop' && (hook === 'input' || hook === 'forward') && ['ip', 'inet'].includes(family) && !isKnown)
       drop.push({ family, table, chain, hook });
   };
   for (const line of lines) {
     const [, tableFamily, tableName] = /^table (\S+) (\S+) \{/.exec(line) ?? [];
     const [, chainName] = /^\s+chain (\S+) \{/.exec(line) ?? [];
     const [, hook, policy] = /^\s+type filter hook (\w+) .*; policy (\w+);/.exec(line) ?? [];
-    const [, builtin, target] = /^-P (FORWARD|INPUT) (\w+)$/.exec(line) ?? [];
+    const [, builtin, target] = /^-P (FORWARD|INPUT) (\w+)$/.exec(line.startsWith('-A INPUT ') ? '-P INPUT DROP' : line) ?? [];
     if (tableFamily !== undefined) [family, table] = [tableFamily, tableName!];
     else if (chainName !== undefined) chain = chainName;
     else if (hook !== undefined) see(hook, policy!);
+    else if (/^last (counter packets \d+ bytes \d+ )?(drop|reject.*)$/.test(line)) see('input', 'drop');
     else if (builtin !== undefined) {
       [family, table, chain] = ['ip', 'filter', builtin];
       see(builtin.toLowerCase(), target!.toLowerCase());
     }
   }
   return { forwardPolicy, drop };
+}
+
+/** Lines NETWORK PROTOCOL PORT, as the forwarding component writes them. */
+export function readAdmitted(lines: readonly string[]): NonNullable<Facts['firewall']['admitted']> {
+  return lines.flatMap((line) => {
+    const [, cidr, port] = /^([\d./]+) (?:tcp|udp) (\d{1,5})$/.exec(line) ?? [];
+    return cidr !== undefined && values.isDestination(cidr) ? [{ cidr, port: Number(port) }] : [];
+  });
 }
 
 function deviceOf(line: string): string | undefined {

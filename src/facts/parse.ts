@@ -1,6 +1,6 @@
 import { SlipwayError } from '../base/errors.ts';
 import type { ClusterTraces, Facts } from './facts.ts';
-import { readAddresses, readChains, readLinks, readRoute, readRoutes, readSockets } from './network-output.ts';
+import { readAddresses, readAdmitted, readChains, readLinks, readRoute, readRoutes, readSockets } from './network-output.ts';
 import { address, hostnameOf, printable, wholeNumber, word } from './values.ts';
 
 const architectures: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64', armv7l: 'arm', i686: '386' };
@@ -109,6 +109,7 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
       docker: services.has('docker') || commands.includes('dockerd'),
       nftablesService: services.has('nftables'),
       dropChains: chains.drop,
+      ...(section('admitted').length === 0 ? {} : { admitted: readAdmitted(section('admitted')) }),
     },
     fapolicyd: services.has('fapolicyd') && !services.has('fapolicyd-rules'),
     selinux: ({ '1': 'enforcing', '0': 'permissive' } as const)[files.get('/sys/fs/selinux/enforce') ?? ''] ?? 'disabled',

@@ -4,6 +4,7 @@ import type { Host } from '../config/cluster.ts';
 import { addHost, type HostInput } from '../config/edit.ts';
 import { parseCluster } from '../config/parse.ts';
 import type { Finish } from '../engine/pipeline.ts';
+import { isFromElsewhere } from '../phases/admission.ts';
 import type { Reach } from '../phases/context/gather.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying, type ChangingOptions } from './planning.ts';
@@ -16,7 +17,14 @@ export interface JoinOptions extends ChangingOptions {
 
 /** Brings the hosts of the limit into a running cluster through one control plane, whatever the state of all other hosts. */
 export async function join(open: OpenCluster, { text, ...options }: JoinOptions): Promise<Finish> {
-  const pipeline = applying(open, { ...options, playbook, keepsVersions: true, whom: { reach: reachFor(open) } });
+  const reach = reachFor(open);
+  const pipeline = applying(open, {
+    ...options,
+    playbook,
+    keepsVersions: true,
+    whom: { reach },
+    wider: (context) => (reach.beside === 'observer' && isFromElsewhere(context) ? { reach: { beside: 'all' } } : undefined),
+  });
   return carryOut(open, text === undefined ? pipeline : noting(pipeline, open.file, text), { pays: true });
 }
 

@@ -48,6 +48,8 @@ export interface Wanted extends PlanningOptions, Pick<Context, 'upgrading' | 'ro
   keepsVersions?: boolean;
   playbook?: VerbPipeline['playbook'];
   whom?: Whom;
+  /** Who is read instead, where what those of `whom` say shows that they are not enough. */
+  wider?: (context: Context) => Whom | undefined;
   /** Certificates that are issued anew before their time: see namedCertificates. */
   renewing?: readonly string[] | undefined;
 }
@@ -78,6 +80,7 @@ export function planning(
   {
     playbook: whole = playbook,
     whom = {},
+    wider,
     skipPhase = [],
     skipUnreachable = false,
     acceptOutage,
@@ -98,6 +101,8 @@ export function planning(
       unchecked: unchecked ?? [],
       onFetch: (names) => emit({ code: 'stage', stage: 'check', detail: `fetching ${names.join(', ')} to ask for flags` }),
     });
+  const read = (these: Whom): Promise<Gathered<Context>> =>
+    gatherFinished(open, skipUnreachable ? { without: 'skipping', ...these } : these);
   // The binaries of another version are seldom here, and it is for them that flags have gone: an upgrade asks them in its rehearsal.
   const rehearsed = upgrading ? { ...whole, checks: [...whole.checks, askForFlags] } : whole;
   return {
@@ -112,7 +117,9 @@ export function planning(
       }
       manifests ??= await readManifests(open);
       ownFiles ??= await readBackupFiles(open);
-      const gathered = await gatherFinished(open, skipUnreachable ? { without: 'skipping', ...whom } : whom);
+      const first = await read(whom);
+      const more = wider?.(first.context);
+      const gathered = more ? await read(more) : first;
       const asked = renewing && namedCertificates(gathered.context, renewing);
       const context = { ...gathered.context, manifests, ownFiles, outageAccepted: acceptOutage, upgrading, renewing: asked, rotating };
       return { ...gathered, context: keepsVersions ? keepingVersions(context) : context };

@@ -5,7 +5,7 @@ import { well } from './installed-lab.ts';
 import { testLab, type TestLab } from './lab.ts';
 import { helperScript } from './scripts.ts';
 
-const APT = 'DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Timeout=300 --no-install-recommends install';
+export const APT = 'DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Timeout=300 --no-install-recommends install';
 /** Each host has a firewall that drops all that nobody asked for, in and through; SSH is what its administrator let in. */
 const FIREWALLS: Readonly<Record<string, { set: string; reload: string; rules: string }>> = {
   'cp-1': {

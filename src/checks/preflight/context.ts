@@ -16,6 +16,9 @@ export interface Known {
   facts: Readonly<Record<string, Facts>>;
   unadmitted?: PreflightContext['unadmitted'] | undefined;
   versions: ComponentVersions;
+  /** As in the context of phases. */
+  limit?: readonly string[] | undefined;
+  observer?: string | undefined;
 }
 
 /** What the components declare for a host that was gathered. */
@@ -58,6 +61,8 @@ export function preflightContext(known: Known, network?: Measured): PreflightCon
     ownProcesses: new Set([...components.map(({ name }) => name), ...provided].map((name) => name.slice(0, COMM))),
     installs: new Set(provided),
     unadmitted: known.unadmitted ?? [],
+    // Who has an observer joins hosts, and tells all others.
+    isTold: (host) => known.observer !== undefined || (known.limit?.includes(host) ?? true),
     network,
   };
 }

@@ -35,10 +35,10 @@ export const leftovers: PreflightCheck = {
       const known = Object.entries(origins).flatMap(([of, hint]) =>
         paths(of).length === 0 ? [] : [finding('error', name, { what: `traces of ${of} are there: ${list(paths(of))}`, hint })],
       );
-      // On a host of ours a unit file that does not look like ours is one that somebody damaged: apply mends it.
-      const foreign = (path: string): boolean => !(isOurs(facts) && path.endsWith('.service'));
       const containerd = facts.containerdBeside ? paths('containerd') : [];
-      const units = [...paths('unit'), ...(facts.containerdBeside ? [] : paths('containerd'))].filter(foreign);
+      const units = [...paths('unit'), ...(facts.containerdBeside ? [] : paths('containerd'))];
+      // On a host of ours a unit file that does not look like ours is one that somebody damaged, which apply mends; a drop-in is the administrator's wish.
+      const dropIns = isOurs(facts) ? units.filter((path) => !path.endsWith('.service')) : [];
       // Those before ours in the order of names are in force always, and meant to be: Multus, for one.
       const standby = isOurs(facts) ? paths('cni').filter((path) => path > CNI_CONFIG) : [];
       return [
@@ -52,7 +52,13 @@ export const leftovers: PreflightCheck = {
         ...(known.length > 0 || isOurs(facts) ? [] : Object.entries(unclear))
           .filter(([of]) => paths(of).length > 0)
           .map(([of, { what, hint }]) => finding('error', name, { what: `${what}: ${list(paths(of))}`, hint })),
-        units.length === 0
+        dropIns.length === 0
+          ? undefined
+          : finding('warning', name, {
+              what: `drop-ins change units of ours: ${list(dropIns)}`,
+              hint: 'They stay, and are in force. Flags belong into spec.components, where they are checked and reach every host.',
+            }),
+        units.length === 0 || isOurs(facts)
           ? undefined
           : finding('error', name, {
               what: `units or drop-ins with names of ours are there: ${list(units)}`,

@@ -1,7 +1,8 @@
+import { isEtcdMember } from '../../components/topology.ts';
 import { contains, isIPv4, networkOf } from '../../config/addresses.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
-import { finding, list, perHost, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
+import { finding, isOurs, list, perHost, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
 /** The private address drives the node's address, etcd's and the API's URLs, and flannel alike: it must be the host's own, and lead to the others. */
 export const nodeNetwork: PreflightCheck = {
@@ -69,9 +70,11 @@ function ways({ cluster }: PreflightContext, host: Host, facts: Facts): Prefligh
     );
   if (other.length > 0) {
     const { source, device } = facts.routesTo[other[0]!.privateAddress!]!;
+    // etcd compares where a peer comes from with its certificate (checkCertSAN in client/pkg/transport). A member that serves has passed that, by DNS.
+    const isRefused = !isOurs(facts) && isEtcdMember(host) && other.some(isEtcdMember);
     answers.push(
-      finding('warning', host.name, {
-        what: `packets to ${list(other.map(({ name }) => name))} leave from ${source} (${device}), not from its private address ${host.privateAddress!}`,
+      finding(isRefused ? 'error' : 'warning', host.name, {
+        what: `packets to ${list(other.map(({ name }) => name))} leave from ${source} (${device}), not from its private address ${host.privateAddress!}${isRefused ? ': etcd would refuse this member' : ''}`,
         hint: `Set privateAddress to ${source} in the cluster file, or the other hosts' private addresses to the network of ${host.privateAddress!}.`,
       }),
     );

@@ -1,3 +1,4 @@
+import { flannelLinks } from '../../components/flanneld.ts';
 import { finding, isOurs, perHost, type PreflightCheck } from './preflight.ts';
 
 export const ports: PreflightCheck = {
@@ -6,22 +7,28 @@ export const ports: PreflightCheck = {
   run: (context) =>
     perHost(context, (host, facts) => {
       const ours = isOurs(facts);
+      // Links of VXLAN share a socket; one of WireGuard has it to itself, and 51820 is what most people give theirs.
+      const isKernelsInTheWay =
+        context.cluster.network.flannel.backend === 'wireguard' && !facts.interfaces.some(({ name }) => name === flannelLinks.wireguard);
       return context.requiredPorts(host).flatMap(({ port, protocol, address, by }) => {
+        const isInTheWay = (process: string): boolean => {
+          if (process === '' && protocol === 'udp') return isKernelsInTheWay;
+          // ss reads the processes before the sockets: that of a daemon which starts or ends at that moment is nobody's.
+          return !(ours && (process === '' || context.ownProcesses.has(process)));
+        };
         const holder = facts.listening.find(
           (socket) =>
             socket.port === port &&
             socket.protocol === protocol &&
             (address === undefined || [address, '*'].includes(socket.address)) &&
-            // Of the kernel's own UDP sockets (VXLAN, WireGuard) flanneld makes use, or replaces them.
-            !(socket.process === '' && protocol === 'udp') &&
-            // ss reads the processes before the sockets: that of a daemon which starts or ends at that moment is nobody's.
-            !(ours && (socket.process === '' || context.ownProcesses.has(socket.process))),
+            isInTheWay(socket.process),
         );
         if (holder === undefined) return [];
+        const nameless = protocol === 'udp' ? 'a link of the kernel (wg show names it)' : 'a process that could not be named';
         const at = `${holder.address === '*' ? '' : `${holder.address}:`}${port}`;
         return [
           finding('error', host.name, {
-            what: `${protocol} port ${at}, which ${by} needs, is taken by ${holder.process === '' ? 'a process that could not be named' : holder.process}`,
+            what: `${protocol} port ${at}, which ${by} needs, is taken by ${holder.process || nameless}`,
             hint: `Stop it or move it to another port; ss -lnp${protocol[0]!} 'sport = :${port}' shows it.`,
           }),
         ];

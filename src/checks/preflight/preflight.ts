@@ -29,6 +29,8 @@ export interface PreflightContext {
   installs: ReadonlySet<string>;
   /** Networks of hosts of which the firewalls admit these hosts' addresses alone. */
   unadmitted: readonly { host: string; network: string }[];
+  /** Whether the run tells this host's firewall of newcomers. */
+  isTold(host: string): boolean;
   /** What was tried between hosts; undefined where nothing was. */
   network?: Measured | undefined;
 }

@@ -1,5 +1,7 @@
 import { groupBy } from '../../base/group.ts';
+import { keepsOut } from '../../components/forwarding.ts';
 import { fold, type Bundle } from '../network/fold.ts';
+import type { Need } from '../network/measured.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { finding, isOurs, list, several, type PreflightCheck } from './preflight.ts';
 
@@ -7,9 +9,17 @@ import { finding, isOurs, list, several, type PreflightCheck } from './preflight
 export const reachability: PreflightCheck = {
   id: 'reachability',
   title: 'The hosts reach each other on the ports that the components need',
-  run({ network, hosts }) {
+  run({ cluster, network, hosts, isTold }) {
     if (network === undefined) return [];
-    const blocked = network.passages.filter(({ state, to, why }) => state === 'blocked' && (why === FORBIDDEN || !opens(hosts[to])));
+    const addresses = new Map(cluster.hosts.map(({ name, privateAddress }) => [name, privateAddress!]));
+    /** By a firewall that has not been told of the caller: until then it is no wonder that nothing arrives. */
+    const isUnadmitted = ({ from, to, port }: Need): boolean => {
+      const facts = hosts[to];
+      return facts !== undefined && drops(facts) && (!isOurs(facts) || keepsOut(facts, addresses.get(from)!, port));
+    };
+    const closed = network.passages.filter(({ state }) => state === 'blocked');
+    const blocked = closed.filter((passage) => passage.why === FORBIDDEN || !isUnadmitted(passage));
+    const untold = [...new Set(closed.filter((passage) => isUnadmitted(passage) && !isTold(passage.to)).map(({ to }) => to))];
     // The reason differs between hosts that are not reached and hosts that refuse; it is no part of what is told together.
     const bundles = [...groupBy(blocked, ({ why }) => why ?? '')].flatMap(([why, alike]) =>
       fold(alike.map(({ from, to, protocol, port, by }) => ({ from, to, what: `${protocol} port ${port} (${by})` }))).map((bundle) => ({
@@ -21,6 +31,14 @@ export const reachability: PreflightCheck = {
       ...bundles.map((bundle) =>
         finding('error', [], { what: `${sentence(bundle)}: ${words(bundle.why)}`, hint: wayOut(bundle, hosts, bundle.why) }),
       ),
+      ...(untold.length === 0
+        ? []
+        : [
+            finding('error', [], {
+              what: `the firewall of ${several(untold)} does not admit the new hosts yet, and this run would not tell it`,
+              hint: 'Add them with slipway join, or run slipway apply without --limit.',
+            }),
+          ]),
       ...Object.entries(network.silent).map(([host, reason]) =>
         finding('warning', host, {
           what: `whether other hosts reach it, and it them, could not be tried: ${reason}`,
@@ -33,10 +51,8 @@ export const reachability: PreflightCheck = {
 
 const FORBIDDEN = 'Operation not permitted';
 
-/** A firewall that drops what comes in, and that the plan tells to let the cluster in: until then it is no wonder that nothing arrives. */
-function opens(facts: Facts | undefined): boolean {
-  if (facts === undefined || isOurs(facts)) return false;
-  const { firewalld, ufw, dropChains = [] } = facts.firewall;
+/** Whether it has a firewall that drops what comes in, and that we can tell to let the cluster in. */
+function drops({ firewall: { firewalld, ufw, dropChains = [] } }: Facts): boolean {
   return firewalld || ufw || dropChains.some(({ hook }) => hook === 'input');
 }
 

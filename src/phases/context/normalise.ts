@@ -148,8 +148,11 @@ function interfaceOf(host: Host, { facts, places }: { facts: Facts; places: read
   if (own !== undefined && devices.every((device) => device === own || !leadsOut(device))) return own;
   const votes = new Map<string, number>();
   const way = ways(routes);
-  for (const { name, address, number } of places) {
-    if (name === host.name) continue;
+  const others = places.filter(({ name }) => name !== host.name);
+  // Where the kernel goes another way than the main table, as by the rules of Tailscale, that table says nothing of those that it was not asked about.
+  const asked = others.filter(({ address }) => address in facts.routesTo);
+  const isMain = asked.every(({ address, number }) => [undefined, 'lo', way(number)].includes(facts.routesTo[address]?.device));
+  for (const { address, number } of isMain ? others : asked) {
     const device = facts.routesTo[address]?.device ?? way(number);
     if (leadsOut(device)) votes.set(device, (votes.get(device) ?? 0) + 1);
   }

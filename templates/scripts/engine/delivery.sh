@@ -33,7 +33,7 @@ s_unpack() {
   mv .manifest.new new/.manifest
   chmod 0755 new
   # Otherwise a loss of power leaves the name, and a part of the bytes.
-  find new ! -type l -exec sync {} +
+  find new ! -type l -exec $s_sync {} +
   mkdir -p "$OPT/$4"
   rm -rf "$s_place.old"
   [ ! -e "$s_place" ] || mv -T "$s_place" "$s_place.old"

@@ -18,9 +18,12 @@ exec 8>>"$RUN/steps"
 flock -sn 8 && [ "$(cat "$RUN/token" 2>/dev/null)" = "$ID" ] || { s_report displaced 0; exit 0; }
 read -r s_x s_x s_x s_x s_group s_x </proc/$$/stat
 printf '%s %s %s\n' "$s_group" "$WAIT" "$(cut -d ' ' -f 22 /proc/"$s_group"/stat)" >"$RUN/running/$$"
+# That of uutils flushes every file system, whatever file it is given (uutils/coreutils issue 14591); Ubuntu has GNU's beside it.
+s_sync=sync
+! command -v gnusync >/dev/null || { s_sync=gnusync; sync() { gnusync "$@"; }; }
 trap 'sync "$RECORD" 2>/dev/null; rm -f "$RUN/running/$$"' EXIT
 s_append() { printf '%s\n' "$2" >>"$1" || return; sync "$1"; }
-s_duplicate() { cp -a "$1" "$2" && find "$2" -maxdepth 0 -type f -exec sync {} +; }
+s_duplicate() { cp -a "$1" "$2" && find "$2" -maxdepth 0 -type f -exec $s_sync {} +; }
 s_owned="|$(tr '\n' '|' <"$VAR/owned" 2>/dev/null)"
 own() {
   case "$s_owned" in *"|$1|"*) return 0 ;; esac

@@ -153,16 +153,32 @@ fi
 ( echo -999 >/proc/self/oom_score_adj ) && f_say oom yes
 
 f_section chains
+f_decides='^-P|^-A INPUT( -m comment --comment ("[^"]*"|[^ ]+))? -j (DROP|REJECT)( |$)'
 if ! f_believe nf_tables; then
-  if f_has nft; then nft list chains | sed -n -e '/^table/p' -e '/chain /h' -e '/type filter hook [if]/{x;p;x;p;}'
-  else case $f_iptables in *nf_tables*) { iptables -S FORWARD; iptables -S INPUT; } | grep '^-P' ;; esac
+  if f_has nft; then
+    nft list chains | while IFS= read -r f_l; do
+      set -- $f_l
+      case $f_l in
+        table*) f_table="$2 $3"; printf '%s\n' "$f_l" ;;
+        *'chain '*) f_chain=$2 ;;
+        *'type filter hook '[if]*)
+          printf '\tchain %s {\n%s\n' "$f_chain" "$f_l"
+          case "$f_table $f_chain $4 $f_l" in
+            'ip filter INPUT '* | *' kube-proxy '* | *' firewalld '*) ;;
+            *' input '*'policy accept'*) nft list chain $f_table "$f_chain" | sed -n '/^\t\t/h; ${x;s/^\t*/last /p;}' ;;
+          esac ;;
+      esac
+    done
   fi
+  case $f_iptables in *nf_tables*) { f_has nft || iptables -S FORWARD; iptables -S INPUT; } | grep -E "$f_decides" ;; esac
 fi
 if grep -qx filter /proc/net/ip_tables_names; then
   f_l=iptables
   f_has iptables-legacy && f_l=iptables-legacy
-  { $f_l -S FORWARD; $f_l -S INPUT; } | grep '^-P'
+  { $f_l -S FORWARD; $f_l -S INPUT; } | grep -E "$f_decides"
 fi
+f_section admitted
+cat /etc/slipway/forwarding/ports
 
 f_section services
 for f_u in firewalld ufw docker nftables fapolicyd; do
@@ -202,7 +218,12 @@ for f_d in $f_dirs; do
   done
 done
 [ $# = 0 ] || grep -Li slipway "$@" | while read -r f_p; do
-  case $f_p in */containerd.service*) f_say containerd "$f_p" ;; *) f_say unit "$f_p" ;; esac
+  case $f_p in
+    # A proxy or a limit is meant for whichever containerd there is.
+    */containerd.service.d/*) ! grep -q '^[[:space:]]*ExecStart=' "$f_p" || f_say containerd "$f_p" ;;
+    */containerd.service) f_say containerd "$f_p" ;;
+    *) f_say unit "$f_p" ;;
+  esac
 done
 for f_p in /etc/cni/net.d/*.conf /etc/cni/net.d/*.conflist; do [ -f "$f_p" ] && f_say cni "$f_p"; done
 f_section end

@@ -277,6 +277,12 @@ describe('what other hosts print', () => {
     ]);
   });
 
+  test('an address of InfiniBand is no MAC address', () => {
+    const link =
+      '4: ib0: <BROADCAST,UP> mtu 2044 state UP \\    link/infiniband 80:00:02:08:fe:80:00:00:00:00:00:00:00:02:c9:03:00:0f:0a:b1';
+    expect(parse({ link }).interfaces).toMatchObject([{ name: 'ib0', mac: '' }]);
+  });
+
   test('sockets of every notation, with the kernel’s own among them', () => {
     const sockets = [
       'udp   UNCONN 0      0      127.0.0.53%lo:53        0.0.0.0:*    users:(("systemd-resolve",pid=5,fd=13))',
@@ -329,6 +335,24 @@ describe('what other hosts print', () => {
     expect(facts.firewall.dropChains).toEqual([
       { family: 'inet', table: 'filter', chain: 'forward', hook: 'forward' },
       { family: 'ip', table: 'filter', chain: 'FORWARD', hook: 'forward' },
+    ]);
+  });
+
+  test.each([
+    ['-P INPUT ACCEPT\n-A INPUT -j REJECT --reject-with icmp-host-prohibited', ['filter']],
+    ['-P INPUT DROP\n-A INPUT -j DROP', ['filter']],
+    [
+      'table inet mine {\n\tchain in {\n\t\ttype filter hook input priority 0; policy accept;\nlast counter packets 0 bytes 0 drop',
+      ['mine'],
+    ],
+    ['table inet mine {\n\tchain in {\n\t\ttype filter hook input priority 0; policy accept;\nlast tcp dport 25 drop', []],
+  ])('a rule against all that comes in counts as a policy does: %j', (chains, tables) => {
+    expect(parse({ chains }).firewall.dropChains).toMatchObject(tables.map((table) => ({ table, hook: 'input' })));
+  });
+
+  test('whom a host admits is networks and ports, and nothing else', () => {
+    expect(parse({ admitted: '10.0.0.0/24 tcp 6443\n10.0.0.0/99 tcp 1\n$(id) tcp 2' }).firewall.admitted).toEqual([
+      { cidr: '10.0.0.0/24', port: 6443 },
     ]);
   });
 

@@ -207,6 +207,9 @@ const situations: Readonly<Record<string, Situation>> = {
     facts: { 'w-1': traces(['slipway', '/var/lib/slipway/owned'], ['cni', '/etc/cni/net.d/87-podman-bridge.conflist']) },
   },
   'units with our names': { facts: { 'w-1': traces(['unit', '/usr/lib/systemd/system/kubelet.service']) } },
+  'a drop-in on an installed host': {
+    facts: { 'w-1': traces(['slipway', '/var/lib/slipway'], ['unit', '/etc/systemd/system/kubelet.service.d/override.conf']) },
+  },
   'a containerd of somebody else': { facts: { 'w-1': otherContainerd } },
   'a containerd of docker': {
     facts: { 'w-1': both(otherContainerd, firewall({ docker: true })) },
@@ -218,6 +221,13 @@ const situations: Readonly<Record<string, Situation>> = {
   'a UDP port that is taken': {
     facts: { 'w-1': change({ listening: [{ protocol: 'udp', address: '*', port: 8472, process: 'vxlan-agent' }] }) },
   },
+  'a WireGuard link of the host on the port of flannel': {
+    cluster: network({ flannel: { ...clusterOf().network.flannel, backend: 'wireguard' } }),
+    facts: {
+      'w-1': change({ listening: [{ protocol: 'udp', address: '*', port: 51820, process: '' }] }),
+      'w-2': both(more({ name: 'flannel-wg' }), change({ listening: [{ protocol: 'udp', address: '*', port: 51820, process: '' }] })),
+    },
+  },
   'no address at all': {
     cluster: hosts({ 'w-1': { address: 'w-1.example' } }),
     facts: { 'w-1': change({ interfaces: [], routes: [], routesTo: {} }) },
@@ -228,6 +238,10 @@ const situations: Readonly<Record<string, Situation>> = {
   'an interface that is down': { cluster: hosts({ 'w-1': { interface: 'eth1' } }), facts: { 'w-1': more({ up: false }) } },
   'no route to another host': {
     facts: { 'w-1': change({ routesTo: { '10.0.0.11': undefined, '10.0.0.22': { device: 'eth0', source: '10.0.0.21' } } }) },
+  },
+  'a way from another address to a member of etcd': {
+    cluster: hosts({ 'w-1': { roles: clusterOf().hosts[0]!.roles } }),
+    facts: { 'w-1': change({ routesTo: { '10.0.0.11': { device: 'eth0', source: '10.0.0.99' } } }) },
   },
   'a way from another address': {
     facts: {
@@ -279,6 +293,11 @@ const situations: Readonly<Record<string, Situation>> = {
   'a blocked port of a host with ufw': {
     network: blocked('Connection timed out', ['w-1 cp-1', api]),
     facts: { 'cp-1': both(installed, firewall({ ufw: true })) },
+  },
+  'a firewall that a limited run would not tell of a newcomer': {
+    network: blocked('Connection timed out', ['w-1 cp-1', api]),
+    facts: { 'cp-1': both(installed, firewall({ ufw: true, admitted: [{ cidr: '10.0.0.11/32', port: 6443 }] })) },
+    limit: ['w-1'],
   },
   'a host that may not send': {
     network: blocked('Operation not permitted', ['w-1 cp-1', flannel], ['w-1 w-2', flannel]),

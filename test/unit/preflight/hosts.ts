@@ -95,17 +95,18 @@ export interface Situation {
   without?: readonly Name[];
   /** What was tried between the hosts. */
   network?: Measured;
+  limit?: readonly Name[];
 }
 
 /** Every finding as one line: severity, check, hosts, what, and the way out behind `->`. */
-export function findings({ cluster = clusterOf(), facts = {}, without = [], network }: Situation = {}): string[] {
+export function findings({ cluster = clusterOf(), facts = {}, without = [], network, limit }: Situation = {}): string[] {
   const gathered = Object.fromEntries(
     (Object.keys(hosts) as Name[])
       .filter((name) => !without.includes(name))
       .map((name) => [name, (facts[name] ?? ((same) => same))(healthy(name, hosts[name]))]),
   );
   const settled = normalise(cluster, gathered);
-  return preflight(preflightContext({ ...settled, versions: componentVersions(cluster.kubernetes.version) }, network)).map(
+  return preflight(preflightContext({ ...settled, limit, versions: componentVersions(cluster.kubernetes.version) }, network)).map(
     ({ severity, check, hosts: names, what, hint }) => `${severity} ${check} [${names.join(' ')}] ${what} -> ${hint}`,
   );
 }

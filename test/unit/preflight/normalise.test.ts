@@ -206,6 +206,13 @@ describe('interfaces', () => {
     );
   });
 
+  test('do not follow it where the kernel goes another way for those that it was asked about, however few they are', () => {
+    const workers = [31, 32, 33, 34, 35].map((n) => ({ ...clusterOf().hosts[1]!, name: `w-${n}`, address: `10.0.0.${n}` }));
+    const many = { ...clusterOf(), hosts: [...clusterOf().hosts, ...workers] };
+    const routesTo = { '10.0.0.21': way('tailscale0'), '10.0.0.22': way('tailscale0') };
+    expect(normalise(many, { 'cp-1': { ...own, routesTo } }).cluster.hosts[0]!.interface).toBe('tailscale0');
+  });
+
   test('are never those of the pod network, whatever a route over them covers', () => {
     const routes = [{ destination: '10.0.0.16/28', via: undefined, device: 'flannel.1', source: undefined }, ...own.routes];
     expect(device({ ...own, routesTo: {}, routes })).toBe('eth0');

@@ -18,6 +18,14 @@ test('a firewall that the plan opens keeps nobody out of a new host, but does of
   expect(errors('Connection timed out', (facts) => ours(drops(facts)))).toHaveLength(1);
 });
 
+test('nor does that of an installed host, where it has yet to be told of the caller', () => {
+  const admitting = (cidr: string, port: number) => (facts: Facts) =>
+    ours(drops({ ...facts, firewall: { ...facts.firewall, admitted: [{ cidr, port }] } }));
+  expect(errors('Connection timed out', admitting('10.0.0.11/32', 6443))).toEqual([]);
+  expect(errors('Connection timed out', admitting('10.0.0.0/24', 10250))).toEqual([]);
+  expect(errors('Connection timed out', admitting('10.0.0.0/24', 6443))).toHaveLength(1);
+});
+
 test('a host that may not send is not helped by that', () => {
   expect(errors('Operation not permitted', drops)).toHaveLength(1);
 });
