@@ -1,4 +1,5 @@
 import type { Playbook } from '../src/engine/phase.ts';
+import { admission } from '../src/phases/admission.ts';
 import type { Context } from '../src/phases/context/context.ts';
 import { deliverArtifacts } from '../src/phases/deliver-artifacts.ts';
 import { fetchArtifacts } from '../src/phases/fetch-artifacts.ts';
@@ -23,7 +24,7 @@ export const restore = (from: RestoreFrom): Playbook<Context, OpenCluster> => ({
 export const restoreFromBackup = (snapshot: SnapshotToRestore): Playbook<Context, OpenCluster> => ({
   verb: 'restore',
   checks: [...apply.checks, (context) => refuseWithoutRoom(context, snapshot), warnOfBegun(snapshot)],
-  phases: [issueCertificates, fetchArtifacts, prepareHost, deliverArtifacts, restoreBackup(snapshot)],
+  phases: [issueCertificates, fetchArtifacts, prepareHost, deliverArtifacts, admission, restoreBackup(snapshot)],
   planChecks: [refuseUnsigned],
   verification: async () => {},
 });

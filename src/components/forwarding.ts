@@ -100,6 +100,11 @@ export function admitted(cluster: Cluster, { from, pods }: Pick<PortSpec, 'from'
     .sort();
 }
 
+/** Whether a host has a firewall that drops what comes in, and that we can tell to let the cluster in. */
+export function hasFirewall({ firewall: { firewalld, ufw, dropChains = [] } }: Facts): boolean {
+  return firewalld || ufw || dropChains.some(({ hook }) => hook === 'input');
+}
+
 /** Whether an installed host has yet to be told to let this address in: to that port, or to any. */
 export function keepsOut({ firewall }: Facts, address: string, port?: number): boolean {
   return firewall.admitted?.some((one) => (port ?? one.port) === one.port && contains(one.cidr, address)) === false;

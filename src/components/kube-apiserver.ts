@@ -5,6 +5,7 @@ import { clusterAdmins, superAdmins } from './groups.ts';
 import { clientCertificate, kubeconfig } from './kubernetes-client.ts';
 import { oomScore } from './resources.ts';
 import {
+  API_PORT,
   apiServiceAddress,
   BIN,
   isControlPlane,
@@ -121,14 +122,14 @@ export const kubeApiserver: Component = {
         reads: ['document:encryption-config.yaml'],
         flags: flags(),
       },
-      ports: [{ port: 6443, protocol: 'tcp', from: 'anyone', pods: true, purpose: 'Kubernetes API' }],
+      ports: [{ port: API_PORT, protocol: 'tcp', from: 'anyone', pods: true, purpose: 'Kubernetes API' }],
     };
 
     function flags(): Flag[] {
       return [
         { name: 'advertise-address', value: address },
         { name: 'bind-address', value: '0.0.0.0' },
-        { name: 'secure-port', value: '6443' },
+        { name: 'secure-port', value: String(API_PORT) },
         { name: 'service-cluster-ip-range', value: cluster.network.serviceCidr },
         { name: 'etcd-servers', value: etcdServers(cluster, host) },
         { name: 'etcd-cafile', value: `${PKI}/etcd-ca.crt` },

@@ -76,8 +76,10 @@ export function nodeApiServer(cluster: Cluster): string {
  */
 export const noticeSeconds = ({ api: { endpoint } }: Cluster): number => (endpoint === 'node-local' ? 4 : endpoint.noticeSeconds);
 
+export const API_PORT = 6443;
+
 /** What runs on a control plane talks to the API server beside it. */
-export const localApiServer = `https://127.0.0.1:6443`;
+export const localApiServer = `https://127.0.0.1:${API_PORT}`;
 
 export const API_ENDPOINT_PORT = 6444;
 export const BIN = '/opt/slipway/bin';

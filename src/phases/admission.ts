@@ -1,19 +1,19 @@
 import { sh } from '../base/quote.ts';
-import { ADMITTED, forwarding as component, FORWARDING_UNIT, keepsOut, LET_IN } from '../components/forwarding.ts';
+import { ADMITTED, forwarding as component, FORWARDING_UNIT, hasFirewall, keepsOut, LET_IN } from '../components/forwarding.ts';
 import { isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { waiting, type Desired } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { serves } from './rollout/turn.ts';
-import { installOn } from './steps/install.ts';
+import { installOn, type Installation } from './steps/install.ts';
 import { admissionStep } from './steps/step-ids.ts';
 
 export const admission: Phase<Context> = {
   id: 'admission',
   title: 'Admission',
-  summary: 'Tells the firewalls of hosts that are in the cluster whom they let in, before somebody new knocks.',
-  plan: (context) => admissions(context, plannedHosts(context)),
+  summary: 'Tells the firewalls of hosts whom they let in, before somebody new knocks.',
+  plan: (context) => [...firstAdmissions(context), ...admissions(context, plannedHosts(context))],
 };
 
 /** The same on every other host that was read, when somebody joins who is not let in by his network: a server, or a worker from elsewhere. */
@@ -24,7 +24,8 @@ export const everyAdmission: Phase<Context> = {
     const read = context.cluster.hosts.filter(({ name }) => context.facts[name] !== undefined);
     // The observer last: a run that goes on after this one sees by it whether all were told.
     const after = read.filter(({ name }) => name !== context.observer).map(admissionStep);
-    return admissions(context, read).map((step) => (step.host === context.observer ? waiting(step, { after }) : step));
+    const others = admissions(context, read).map((step) => (step.host === context.observer ? waiting(step, { after }) : step));
+    return [...firstAdmissions(context), ...others];
   },
 };
 
@@ -36,29 +37,48 @@ export function isFromElsewhere(context: Context): boolean {
   );
 }
 
+/** Of hosts that have rules of ours. */
 export function admissions(context: Context, hosts: readonly Host[]): Desired[] {
-  const ready = hosts.filter((host) => letsIn(context, host));
-  return ready
+  return hosts
+    .filter((host) => letsIn(context, host))
     .flatMap((host) => installOn(context, host, component))
     .flatMap(({ host, inputs }) => {
-      const lists = inputs.filter(isAdmission);
-      const ids = lists.map(({ id }) => id);
-      return [
-        ...lists,
-        {
-          id: admissionStep(host),
-          host: host.name,
-          summary: 'let the firewall know whom it lets in',
-          action: { kind: 'script', script: sh`sh ${LET_IN}` },
-          needs: ids,
-          onlyIfAny: ids,
-        },
-      ];
+      const lists = inputs.filter(isList);
+      return [...lists, { ...letIn(host, lists), onlyIfAny: lists.map(({ id }) => id) }];
     });
 }
 
-/** Whether a host has rules of ours. One that has none yet, or has lost them, gets them with everything else. */
-export const letsIn = (context: Context, host: Host): boolean =>
+/** The unit of a new host starts when the API answers, which behind a firewall it would never do: members of etcd must reach each other for it. */
+function firstAdmissions(context: Context): Desired[] {
+  return plannedHosts(context)
+    .filter((host) => isClosed(context, host))
+    .flatMap((host) => installOn(context, host, component))
+    .flatMap(({ host, inputs }) => [...inputs, letIn(host, inputs)]);
+}
+
+function letIn(host: Host, inputs: readonly Desired[]): Desired {
+  return {
+    id: admissionStep(host),
+    host: host.name,
+    summary: 'let the firewall know whom it lets in',
+    action: { kind: 'script', script: sh`sh ${LET_IN}` },
+    needs: inputs.map(({ id }) => id),
+  };
+}
+
+/** What is left to do of an installation of the component after this phase. */
+export function afterAdmission(context: Context, installation: Installation): Installation {
+  const { host, inputs } = installation;
+  if (isClosed(context, host)) return { ...installation, inputs: [] };
+  return letsIn(context, host) ? { ...installation, inputs: inputs.filter((step) => !isList(step)) } : installation;
+}
+
+/** Whether a host has rules of ours. */
+const letsIn = (context: Context, host: Host): boolean =>
   serves(context, host, FORWARDING_UNIT) && stateOf(context, host).files[LET_IN] !== undefined;
 
-export const isAdmission = ({ action }: Desired): boolean => action.kind === 'file' && ADMITTED.includes(action.path);
+/** Whether it has a firewall, and nothing that keeps rules of ours in it. */
+const isClosed = (context: Context, host: Host): boolean =>
+  hasFirewall(context.facts[host.name]!) && !serves(context, host, FORWARDING_UNIT);
+
+const isList = ({ action }: Desired): boolean => action.kind === 'file' && ADMITTED.includes(action.path);

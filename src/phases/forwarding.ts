@@ -1,6 +1,6 @@
 import { forwarding as component } from '../components/forwarding.ts';
 import type { Phase } from '../engine/phase.ts';
-import { isAdmission, letsIn } from './admission.ts';
+import { afterAdmission } from './admission.ts';
 import type { Context } from './context/context.ts';
 import { install } from './steps/install.ts';
 import { rolledOut } from './rollout/index.ts';
@@ -11,9 +11,6 @@ export const forwarding: Phase<Context> = {
   summary: 'Lets pod traffic, and only that, pass the hosts’ FORWARD chains.',
   plan: (context) =>
     install(context, component)
-      .map(({ inputs, ...rest }) => ({
-        ...rest,
-        inputs: letsIn(context, rest.host) ? inputs.filter((step) => !isAdmission(step)) : inputs,
-      }))
+      .map((installation) => afterAdmission(context, installation))
       .flatMap(rolledOut(context)),
 };

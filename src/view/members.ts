@@ -110,8 +110,10 @@ export function knownMembers(observed: Observed): KnownMembers | undefined {
 export function splitOf(
   views: readonly { by: Host; peerUrls: readonly string[] }[],
 ): { message: string; host: string; hint: string } | undefined {
-  const serving = views.filter(({ by, peerUrls }) => peerUrls.includes(peerUrl(by))).map(({ by }) => by);
-  for (const { by, peerUrls } of views.filter((view) => view.peerUrls.length > 0)) {
+  // Of one that was not read, not even the address may be known.
+  const told = views.filter(({ peerUrls }) => peerUrls.length > 0);
+  const serving = told.filter(({ by, peerUrls }) => peerUrls.includes(peerUrl(by))).map(({ by }) => by);
+  for (const { by, peerUrls } of told) {
     const apart = serving.filter((host) => !peerUrls.includes(peerUrl(host))).map(({ name }) => name);
     if (apart.length === 0) continue;
     return {

@@ -1,8 +1,11 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { difference, FINGERPRINT } from './fingerprint.ts';
 import { well } from './installed-lab.ts';
 import { testLab, type TestLab } from './lab.ts';
+import { withRoles } from './roles.ts';
 import { helperScript } from './scripts.ts';
 
 export const APT = 'DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::Timeout=300 --no-install-recommends install';
@@ -34,7 +37,7 @@ const FIREWALLED = `{ ${FINGERPRINT}
 } | grep -v -E '^net[.]ipv[46][.]conf[.]host0[.]accept_(redirects|source_route) '`;
 
 /** Declares the tests: hosts of a Debian release, each with another firewall, become a cluster and are given back. */
-export function firewallTests(name: string, release: string): void {
+export function firewallTests(name: string, release: string, roles: Readonly<Record<string, string>> = {}): void {
   let lab: TestLab;
   const rules = async (): Promise<Record<string, string>> =>
     Object.fromEntries(await Promise.all(hosts.map(async (host) => [host, await lab.on(host, FIREWALLS[host]!.rules)])));
@@ -42,6 +45,8 @@ export function firewallTests(name: string, release: string): void {
   let found: Record<string, string>;
   beforeAll(async () => {
     lab = await testLab(name, { hosts: 3, flags: ['--release', release] });
+    const file = join(lab.directory, 'cluster.yaml');
+    await writeFile(file, withRoles(await readFile(file, 'utf8'), roles));
     await Promise.all(hosts.map((host) => lab.on(host, FIREWALLS[host]!.set)));
     before = await rules();
     found = await lab.everywhere(FIREWALLED);

@@ -1,5 +1,5 @@
 import { groupBy } from '../../base/group.ts';
-import { keepsOut } from '../../components/forwarding.ts';
+import { hasFirewall, keepsOut } from '../../components/forwarding.ts';
 import { fold, type Bundle } from '../network/fold.ts';
 import type { Need } from '../network/measured.ts';
 import type { Facts } from '../../facts/facts.ts';
@@ -15,7 +15,7 @@ export const reachability: PreflightCheck = {
     /** By a firewall that has not been told of the caller: until then it is no wonder that nothing arrives. */
     const isUnadmitted = ({ from, to, port }: Need): boolean => {
       const facts = hosts[to];
-      return facts !== undefined && drops(facts) && (!isOurs(facts) || keepsOut(facts, addresses.get(from)!, port));
+      return facts !== undefined && hasFirewall(facts) && (!isOurs(facts) || keepsOut(facts, addresses.get(from)!, port));
     };
     const closed = network.passages.filter(({ state }) => state === 'blocked');
     const blocked = closed.filter((passage) => passage.why === FORBIDDEN || !isUnadmitted(passage));
@@ -50,11 +50,6 @@ export const reachability: PreflightCheck = {
 };
 
 const FORBIDDEN = 'Operation not permitted';
-
-/** Whether it has a firewall that drops what comes in, and that we can tell to let the cluster in. */
-function drops({ firewall: { firewalld, ufw, dropChains = [] } }: Facts): boolean {
-  return firewalld || ufw || dropChains.some(({ hook }) => hook === 'input');
-}
 
 function sentence({ from, to, what, both }: Bundle): string {
   if (both) return `${from[0]!} and ${to.length > 1 ? 'each of ' : ''}${several(to)} do not reach each other on ${list(what)}`;

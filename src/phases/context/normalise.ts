@@ -1,4 +1,4 @@
-import { isOfPodNetwork } from '../../components/topology.ts';
+import { API_PORT, controlPlanes, isOfPodNetwork } from '../../components/topology.ts';
 import { contains, has, isIPv4, networkOf, parseAddress, parseNetwork, rangeOf } from '../../config/addresses.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { nodeNameComplaint } from '../../config/syntax.ts';
@@ -40,7 +40,8 @@ export function normalise(cluster: Cluster, facts: Readonly<Record<string, Facts
     const device = host.interface ?? (own === undefined ? undefined : interfaceOf(host, { facts: own, places }));
     return { ...host, ...(device === undefined ? {} : { interface: device }) };
   });
-  const derived = cluster.network.nodeCidrs.length > 0 ? undefined : networksOf(hosts, settled);
+  const derived =
+    cluster.network.nodeCidrs.length > 0 ? undefined : networksOf(hosts, settled, admittedBefore({ ...cluster, hosts }, settled));
   const nodeCidrs = derived?.nodeCidrs ?? cluster.network.nodeCidrs;
   return {
     cluster: { ...cluster, hosts, network: { ...cluster.network, nodeCidrs } },
@@ -62,17 +63,14 @@ const WIDEST = 16;
 function networksOf(
   hosts: readonly Host[],
   facts: Readonly<Record<string, Facts>>,
+  before: readonly string[],
 ): { nodeCidrs: string[]; unadmitted: readonly Unadmitted[] } {
   const told = hosts.flatMap(({ name, privateAddress: own }) => {
     const addresses = facts[name]?.interfaces.flatMap((device) => device.addresses) ?? [];
     const prefix = own && isIPv4(own) ? addresses.find(({ address }) => address === own)?.prefix : undefined;
-    return prefix === undefined || prefix > 32 ? [] : [{ host: name, network: networkOf(`${own}/${prefix}`), own: own!, prefix }];
+    return prefix === undefined || prefix > 32 ? [] : [{ host: name, network: networkOf(`${own}/${prefix}`), own: own! }];
   });
-  const networks = new Set(
-    told.flatMap(({ network, own, prefix }) =>
-      prefix === 32 || (prefix >= WIDEST && PRIVATE.some((cidr) => contains(cidr, own))) ? [network] : [],
-    ),
-  );
+  const networks = new Set([...told.map(({ network }) => network), ...before].filter(counts));
   const wide = [...networks].flatMap((cidr) => parseNetwork(cidr) ?? []).filter(({ prefix }) => prefix < 32);
   const admitted = (own: string): boolean => networks.has(`${own}/32`) || wide.some((network) => has(network, parseAddress(own)));
   const alone = new Set(hosts.flatMap(({ privateAddress: own }) => (own && isIPv4(own) && !admitted(own) ? [`${own}/32`] : [])));
@@ -82,6 +80,20 @@ function networksOf(
       .filter(({ network, own }) => !networks.has(network) && alone.has(`${own}/32`))
       .map(({ host, network }) => ({ host, network })),
   };
+}
+
+function counts(cidr: string): boolean {
+  const [address, prefix] = cidr.split('/') as [string, string];
+  return prefix === '32' || (Number(prefix) >= WIDEST && PRIVATE.some((range) => contains(range, address)));
+}
+
+/** Where some hosts were not read, nobody knows which networks are theirs: all that a control plane admits so far stay. */
+function admittedBefore(cluster: Cluster, facts: Readonly<Record<string, Facts>>): string[] {
+  if (cluster.hosts.every(({ name }) => name in facts)) return [];
+  const lists = controlPlanes(cluster).map(({ name }) => facts[name]?.firewall.admitted);
+  return (lists.find((list) => list !== undefined) ?? [])
+    .filter(({ cidr, port }) => port === API_PORT && cidr !== cluster.network.podCidr)
+    .map(({ cidr }) => cidr);
 }
 
 /** What a host says that it is called. One that was installed stays what it was, whatever its hostname is since. */

@@ -1,8 +1,10 @@
 import { SlipwayError } from '../../base/errors.ts';
-import { controlPlanes, isEtcdMember } from '../../components/topology.ts';
+import { list } from '../../base/words.ts';
+import { controlPlanes, isEtcdMember, isServer, leasesInEtcd } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { knownMembers, quorumOf } from '../../view/members.ts';
+import { registeredNodes, removedNodes } from '../../view/nodes.ts';
 
 /** Whether hosts could leave at all. Throws REMOVE_UNSAFE (refused). */
 export function refuseLast(cluster: Cluster, names: readonly string[]): void {
@@ -12,6 +14,22 @@ export function refuseLast(cluster: Cluster, names: readonly string[]): void {
     category: 'refused',
     hint: 'slipway reset gives the whole cluster back; to replace a control plane, join the new one first',
   });
+}
+
+/** A dead host cannot be asked what the cluster file leaves to it; taken by its address, nothing of it would be removed. Throws REMOVE_UNSAFE (refused). */
+export function refuseUnknown(context: Context): void {
+  for (const host of plannedHosts(context).filter(({ name }) => context.facts[name] === undefined)) {
+    const isKnown = host.named || registeredNodes(context)?.has(host.name) === true || removedNodes(context).has(host.name);
+    const needsAddress = isServer(host) || leasesInEtcd(context.cluster);
+    const lacking = [...(isKnown ? [] : ['name']), ...(needsAddress && host.privateAddress === undefined ? ['privateAddress'] : [])];
+    if (lacking.length === 0) continue;
+    throw new SlipwayError(`the cluster file has no ${list(lacking)} of ${host.name}, and a dead host cannot be asked`, {
+      code: 'REMOVE_UNSAFE',
+      category: 'refused',
+      where: { host: host.name },
+      hint: 'write to its line what kubectl get nodes -o wide shows of it, and remove it by that name',
+    });
+  }
 }
 
 /**

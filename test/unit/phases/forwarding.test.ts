@@ -3,10 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
+import { apply } from '../../../playbooks/apply.ts';
+import { restoreFromBackup } from '../../../playbooks/restore.ts';
 import { forwarding } from '../../../src/phases/forwarding.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { contextOf, only } from './context.ts';
+import { contextOf, only, stuck } from './context.ts';
 
 /** Keeps rules in a file as ufw does: a network of one address becomes the address. */
 const UFW = `#!/bin/sh
@@ -38,6 +40,23 @@ test('etcd is open to those who talk to it, and the rest to all nodes', () => {
   expect(ports).toEqual(expect.arrayContaining(['10.0.0.0/24 tcp 6443', '10.244.0.0/16 tcp 6443', '10.0.0.0/24 udp 8472']));
   const inEtcd = contextOf('  network: { flannel: { store: etcd } }');
   expect(written(inEtcd, 'cp-1', '/etc/slipway/forwarding/ports')).toContain('10.0.0.0/24 tcp 2379\n');
+});
+
+test.each([
+  ['an installation', apply],
+  ['a restore', restoreFromBackup({ sha256: '0'.repeat(64), size: 1, run: 'abc' })],
+])('in %s the firewalls of new hosts are opened before etcd starts', (_, playbook) => {
+  const open = contextOf('', (cluster) => ({
+    ...cluster,
+    hosts: cluster.hosts.map((host) => ({ ...host, roles: cluster.hosts[0]!.roles })),
+  }));
+  const facts = Object.entries(open.facts).map(([name, own]) => [name, { ...own, firewall: { ...own.firewall, ufw: true } }] as const);
+  const { steps } = makePlan(playbook, { ...open, facts: Object.fromEntries(facts) }, {});
+  for (const { name } of open.cluster.hosts) {
+    const wanted = [`${name}/forwarding/admission`, `${name}/etcd/unit`];
+    expect(steps.map(({ id }) => id).filter((id) => wanted.includes(id))).toEqual(wanted);
+  }
+  expect(stuck(steps)).toEqual([]);
 });
 
 describe('ufw', () => {

@@ -7,7 +7,8 @@ import type { Step } from '../../../src/engine/step.ts';
 import type { Host } from '../../../src/config/cluster.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { explainDrain } from '../../../src/phases/steps/drain.ts';
-import { MEMBERS_PROBE } from '../../../src/view/members.ts';
+import { refuseUnknown } from '../../../src/verbs/guards/leaving.ts';
+import { MEMBERS_PROBE, refuseSplitEtcd } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { OURS_PROBE } from '../../../src/phases/reset/scripts.ts';
 import { contextOf, stuck } from './context.ts';
@@ -51,6 +52,32 @@ function neededBy(steps: readonly Step[], id: string): Set<string> {
   follow(id);
   return found;
 }
+
+describe('a dead host of which the cluster file says little', () => {
+  function dead(fields: Partial<Host>, roles?: Host['roles']): Context {
+    const context = running([fields.name ?? 'w-2'], roles);
+    const hosts = context.cluster.hosts.map((host) => (host.name === 'w-2' ? { ...host, ...fields } : host));
+    const others = <T>(all: Readonly<Record<string, T>>) => Object.fromEntries(Object.entries(all).filter(([name]) => name !== 'w-2'));
+    return { ...context, cluster: { ...context.cluster, hosts }, facts: others(context.facts), states: others(context.states) };
+  }
+  const byDns = { address: 'w-2.example', privateAddress: undefined } as unknown as Partial<Host>;
+
+  test('is refused where no node has its address for a name', () => {
+    expect(() => refuseUnknown(dead({ name: '10.0.0.22', named: false }))).toThrow('has no name of 10.0.0.22');
+    expect(() => refuseUnknown(dead({ named: false }))).not.toThrow();
+  });
+
+  test('needs a private address only where others have it in their files', () => {
+    expect(() => refuseUnknown(dead(byDns, ['control-plane', 'etcd']))).toThrow('has no privateAddress of w-2');
+    const context = dead(byDns);
+    expect(() => refuseUnknown(context)).not.toThrow();
+    expect(makePlan(remove({ ...removal, dead: true }), context, context.states).steps).not.toEqual([]);
+  });
+
+  test('is not taken for a second etcd', () => {
+    expect(() => refuseSplitEtcd(dead(byDns, ['control-plane', 'etcd']))).not.toThrow();
+  });
+});
 
 describe('a removal', () => {
   test.each<[string, Host['roles']]>([

@@ -150,6 +150,14 @@ describe('where nodes live', () => {
     expect(living(...addresses)).toEqual({ nodeCidrs, unadmitted });
   });
 
+  test('stays what a control plane admits, as long as some hosts are not read', () => {
+    const admitted = ['10.0.0.0/24', '10.0.1.0/24', '203.0.113.7/32', '10.244.0.0/16', '0.0.0.0/0'].map((cidr) => ({ cidr, port: 6443 }));
+    const cp = { ...facts['cp-1'], firewall: { ...facts['cp-1'].firewall, admitted } };
+    const networks = (read: Record<string, Facts>): readonly string[] => normalise(cluster(), read).cluster.network.nodeCidrs;
+    expect(networks({ 'cp-1': cp, 'w-1': facts['w-1'] })).toEqual(['10.0.0.0/24', '10.0.1.0/24', '203.0.113.7/32']);
+    expect(networks({ ...facts, 'cp-1': cp })).toEqual(['10.0.0.0/24']);
+  });
+
   test('is not told by a host of another one', () => {
     const claims = { name: 'eth1', mac: '', mtu: 1500, up: true, addresses: [{ address: '10.0.0.11', prefix: 16 }] };
     const liar = { ...facts['w-1'], interfaces: [...facts['w-1'].interfaces, claims] };
