@@ -64,4 +64,14 @@ describe('a cluster behind firewalls that end in a rule against all, and admit s
     await lab.ok('join', 'cp-2', '--yes');
     await lab.ok('verify');
   });
+
+  test('is restored to hosts that have nothing but their firewalls', async () => {
+    await lab.kubectl('create configmap kept');
+    await lab.ok('backup', '--output', 'all.backup');
+    await lab.ok('reset', '--confirm', lab.name);
+    expect(await lab.on('cp-1', 'iptables -S')).not.toContain('SLIPWAY');
+    await lab.on('cp-2', NFTABLES);
+    await lab.ok('restore', 'all.backup', '--confirm', lab.name);
+    await lab.kubectl('get configmap kept');
+  });
 });
