@@ -4,7 +4,7 @@ import { progressText } from '../../artifacts/progress-text.ts';
 import type { Store } from '../../artifacts/store.ts';
 import type { Archive, LockedArtefact } from '../../artifacts/types.ts';
 import { sha256Of } from '../../base/digest.ts';
-import { bug } from '../../base/errors.ts';
+import { bug, isSlipwayError } from '../../base/errors.ts';
 import type { DocumentName } from '../../components/component.ts';
 import { nodeAddress } from '../../components/topology.ts';
 import type { LocalHandler, Materials } from '../../engine/materials.ts';
@@ -35,9 +35,15 @@ export function operator({ context, store, state }: OperatorOptions): { material
     const found = archives.get(name) ?? store.archive(locked, compression);
     archives.set(name, found);
     // One that turned out to be damaged can be made again.
-    found.catch(() => archives.delete(name));
+    found.catch((error: unknown) => isToolMissing(error) || archives.delete(name));
     return found;
   };
+  /** Whether this machine has zstd shows by trying: what the cache has of it can be sent without. */
+  const archiveFor = (locked: LockedArtefact, commands: readonly string[]): Promise<Archive> =>
+    archiveOf(locked, commands.includes('zstd') ? 'zstd' : 'gzip').catch((error: unknown) => {
+      if (!isToolMissing(error) || !commands.includes('gzip')) throw error;
+      return archiveOf(locked, 'gzip');
+    });
   const fetched = new Map<string, LockedArtefact>(context.lock.artifacts.map((artefact) => [key(artefact), artefact]));
 
   return {
@@ -82,21 +88,22 @@ export function operator({ context, store, state }: OperatorOptions): { material
         const target = context.cluster.hosts.find((candidate) => candidate.name === host)!;
         const locked = fetched.get(key(artefactOf(context, target, name)));
         if (!locked) throw bug(`${name} ${version} is delivered before it was fetched`);
-        const compression = context.facts[host]!.commands.includes('zstd') ? 'zstd' : 'gzip';
-        const archive = await archiveOf(locked, compression);
+        const archive = await archiveFor(locked, context.facts[host]!.commands);
         return {
           name,
           version,
           digest: contentDigest(locked.files),
           size: archive.size,
           sha256: archive.sha256,
-          compression,
+          compression: archive.compression,
           path: archive.path,
         };
       },
     },
   };
 }
+
+const isToolMissing = (error: unknown): boolean => isSlipwayError(error) && error.code === 'ARTIFACT_TOOL_MISSING';
 
 /** It vouches for what nodes serve. */
 const GIVERS = 'kubelet-server';
