@@ -1,6 +1,6 @@
 import http from 'node:http';
 import https from 'node:https';
-import type { Socket } from 'node:net';
+import { isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { SlipwayError, isSlipwayError, messageOf } from '../../base/errors.ts';
 import { isAbort, isDiskError } from '../files.ts';
@@ -27,7 +27,7 @@ const REDIRECTS = 10;
 
 /**
  * GET, following redirects, through a proxy where the environment names one. Resolves whatever the status is. Throws
- * ARTIFACT_SOURCE_UNREACHABLE (unreachable) or ABORTED (aborted).
+ * ARTIFACT_SOURCE_UNREACHABLE (unreachable), ENVIRONMENT_INVALID (usage) or ABORTED (aborted).
  */
 export async function get(address: string, options: RequestOptions = {}): Promise<Reply> {
   let url = new URL(address);
@@ -100,13 +100,19 @@ async function send(url: URL, { headers, signal, environment = process.env, idle
   const proxy = proxyFor(url, environment);
   const tunnelled = proxy && url.protocol === 'https:';
   try {
-    const connection = tunnelled ? { createConnection: await tunnel(url, proxy, { signal, idleMs }) } : {};
+    // Without an agent Node.js takes 80 for the usual port, and says so in the Host header.
+    const connection = tunnelled ? { createConnection: await tunnel(url, proxy, { signal, idleMs }), defaultPort: 443 } : {};
     return await new Promise<Reply>((resolve, reject) => {
       const common = { headers, ...(signal ? { signal } : {}) };
       const request =
         proxy && !tunnelled
-          ? http.get({ ...address(proxy), path: url.href, ...common, headers: { ...headers, host: url.host, ...authorization(proxy) } })
-          : (url.protocol === 'https:' ? https : http).get(url, { ...common, ...connection });
+          ? clientFor(proxy).get({
+              ...address(proxy),
+              path: url.href,
+              ...common,
+              headers: { ...headers, host: url.host, ...authorization(proxy) },
+            })
+          : clientFor(url).get(url, { ...common, ...connection });
       request.setTimeout(idleMs, () => request.destroy(new Error(`no byte for ${idleMs / 1000} s`)));
       request.on('error', reject);
       request.on('response', (body) => resolve({ status: body.statusCode ?? 0, headers: body.headers, body }));
@@ -124,7 +130,7 @@ async function tunnel(
 ): Promise<() => Socket> {
   const authority = `${url.hostname}:${url.port || '443'}`;
   const connected = new Promise<Socket>((resolve, reject) => {
-    const request = (proxy.protocol === 'https:' ? https : http).request({
+    const request = clientFor(proxy).request({
       ...address(proxy),
       method: 'CONNECT',
       path: authority,
@@ -132,8 +138,10 @@ async function tunnel(
       ...(signal ? { signal } : {}),
     });
     request.on('connect', ({ statusCode }, socket) => {
-      if (statusCode === 200) resolve(socket);
-      else reject(new Error(`the proxy answered ${statusCode} to CONNECT ${authority}`));
+      if (statusCode === 200) return resolve(socket);
+      // A proxy may keep it open for another try, and with it this process.
+      socket.destroy();
+      reject(new Error(`the proxy answered ${statusCode} to CONNECT ${authority}`));
     });
     request.setTimeout(idleMs, () => request.destroy(new Error(`no byte for ${idleMs / 1000} s`)));
     request.on('error', reject);
@@ -143,11 +151,15 @@ async function tunnel(
     throw wrap(proxy, error);
   });
   const { ca } = https.globalAgent.options;
-  return () => connectTls({ socket, servername: url.hostname, ALPNProtocols: ['http/1.1'], ...(ca ? { ca } : {}) });
+  return () => connectTls({ socket, ...address(url), ALPNProtocols: ['http/1.1'], ...(ca ? { ca } : {}) });
 }
 
-function address(proxy: URL): { host: string; port: number } {
-  return { host: proxy.hostname.replace(/^\[|\]$/g, ''), port: Number(proxy.port || (proxy.protocol === 'https:' ? 443 : 80)) };
+const clientFor = ({ protocol }: URL): typeof http | typeof https => (protocol === 'https:' ? https : http);
+
+/** Without a `servername` Node.js takes that of the Host header, which is not the proxy's. An address is none (RFC 6066, 3). */
+function address({ hostname, port, protocol }: URL): { host: string; port: number; servername: string } {
+  const host = hostname.replace(/^\[|\]$/g, '');
+  return { host, port: Number(port || (protocol === 'https:' ? 443 : 80)), servername: isIP(host) ? '' : host };
 }
 
 function authorization({ username, password }: URL): Record<string, string> {

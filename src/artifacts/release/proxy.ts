@@ -1,12 +1,15 @@
 import ipaddr from 'ipaddr.js';
+import { SlipwayError } from '../../base/errors.ts';
 
 /**
  * The proxy for a URL by the usual variables, upper or lower case: HTTPS_PROXY, HTTP_PROXY, ALL_PROXY, and NO_PROXY with host names and
- * their subdomains, addresses, CIDR ranges, `host:port` and `*`.
+ * their subdomains, addresses, CIDR ranges, `host:port` and `*`. Throws ENVIRONMENT_INVALID (usage) for one that does not speak HTTP.
  */
 export function proxyFor(url: URL, environment: NodeJS.ProcessEnv): URL | undefined {
   const value = (name: string): string => environment[name.toLowerCase()] || environment[name] || '';
-  const proxy = value(url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY') || value('ALL_PROXY');
+  const own = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY';
+  const variable = value(own) ? own : 'ALL_PROXY';
+  const proxy = value(variable);
   if (
     !proxy ||
     value('NO_PROXY')
@@ -14,7 +17,16 @@ export function proxyFor(url: URL, environment: NodeJS.ProcessEnv): URL | undefi
       .some((entry) => entry !== '' && covers(entry.toLowerCase(), url))
   )
     return undefined;
-  return new URL(proxy.includes('://') ? proxy : `http://${proxy}`);
+  const address = proxy.includes('://') ? proxy : `http://${proxy}`;
+  const found = URL.canParse(address) ? new URL(address) : undefined;
+  if (found && ['http:', 'https:'].includes(found.protocol)) return found;
+  // Not the value, which may have a password in it.
+  const what = found ? `names a ${found.protocol.slice(0, -1)} proxy, which Slipway cannot use` : 'is not a URL';
+  throw new SlipwayError(`${variable} ${what}`, {
+    code: 'ENVIRONMENT_INVALID',
+    category: 'usage',
+    hint: `Set ${own} to an http:// or https:// proxy, or name ${url.hostname} in NO_PROXY.`,
+  });
 }
 
 function covers(entry: string, url: URL): boolean {
