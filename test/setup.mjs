@@ -138,13 +138,13 @@ export function useGoModules() {
 export async function fetchBinaries({ optional = false, before = false } = {}) {
   const { artefactsFor, kubernetesVersions } = await import('../dist/src/artifacts/catalogue.js');
   const { defaultCacheDirectory } = await import('../dist/src/artifacts/directories.js');
-  const { releasesReachable, sourceFor } = await import('../dist/src/artifacts/sources.js');
+  const { obstacleToReleases, sourceFor } = await import('../dist/src/artifacts/sources.js');
   const { createStore } = await import('../dist/src/artifacts/store.js');
   const minorOf = (version) => version.split('.')[1];
   const newest = kubernetesVersions.at(-1);
   const kubernetesVersion = before ? kubernetesVersions.findLast((version) => minorOf(version) !== minorOf(newest)) : newest;
   const arch = { x64: 'amd64', arm64: 'arm64' }[process.arch];
-  const source = process.env.SLIPWAY_ARTIFACTS_SOURCE ?? ((await releasesReachable()) ? 'release' : 'go');
+  const source = process.env.SLIPWAY_ARTIFACTS_SOURCE ?? ((await obstacleToReleases()) ? 'go' : 'release');
   const store = createStore({ cacheDirectory: defaultCacheDirectory(), source: sourceFor({ source, overrides: {} }) });
   const how = source === 'go' ? 'built from Go modules once, about 20 minutes on two cores' : 'fetched once';
   const wanted = artefactsFor({ kubernetesVersion, arch }).filter(({ name }) => optional || name !== 'image-metrics-server');

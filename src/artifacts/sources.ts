@@ -2,7 +2,7 @@ import { SlipwayError, isSlipwayError } from '../base/errors.ts';
 import type { ArtefactOrigin, ArtifactsConfig } from '../config/cluster.ts';
 import { bundleSource } from './bundle.ts';
 import { goSource } from './go/source.ts';
-import { get } from './release/http.ts';
+import { get, unreachable } from './release/http.ts';
 import { PROBE } from './release/layout.ts';
 import { releaseSource, type ReleaseOptions } from './release/source.ts';
 import type { Source, Wanted } from './source.ts';
@@ -10,25 +10,35 @@ import type { Source, Wanted } from './source.ts';
 /** Long enough for a slow proxy, short enough to wait for before every first fetch without a network. */
 const PROBE_MS = 5_000;
 
+export type OnWarning = (warning: { message: string; hint: string }) => void;
+
 /** The source that the cluster file asks for; a relative bundle path is taken from the working directory. */
-export function sourceFor({ source, overrides, verifySignatures }: ArtifactsConfig, environment: NodeJS.ProcessEnv = process.env): Source {
+export function sourceFor(
+  { source, overrides, verifySignatures }: ArtifactsConfig,
+  environment: NodeJS.ProcessEnv = process.env,
+  onWarning?: OnWarning,
+): Source {
   if (typeof source === 'object' && 'bundle' in source) return bundleSource(source.bundle);
-  const options = { environment, verifySignatures };
+  const options = { environment, verifySignatures, onWarning };
   const main = originOf(source, options);
   const others = new Map<string, Source>(Object.entries(overrides).map(([name, origin]) => [name, originOf(origin, options)]));
   if (others.size === 0) return main;
   return divided(async ({ artefact: { name } }) => others.get(name) ?? main);
 }
 
-function originOf(origin: ArtefactOrigin, options: ReleaseOptions & { environment: NodeJS.ProcessEnv }): Source {
-  const { environment } = options;
+function originOf(
+  origin: ArtefactOrigin,
+  options: ReleaseOptions & Pick<AutoOptions, 'onWarning'> & { environment: NodeJS.ProcessEnv },
+): Source {
+  const { environment, onWarning } = options;
   if (origin === 'go') return goSource(environment);
   if (origin === 'release') return releaseSource(options);
   if (origin === 'auto')
     return autoSource({
       release: releaseSource(options),
       go: goSource(environment),
-      reachable: () => releasesReachable(environment),
+      obstacle: () => obstacleToReleases(environment),
+      onWarning,
     });
   return releaseSource({ ...options, mirror: origin.mirror });
 }
@@ -36,19 +46,27 @@ function originOf(origin: ArtefactOrigin, options: ReleaseOptions & { environmen
 export interface AutoOptions {
   release: Source;
   go: Source;
-  reachable: () => Promise<boolean>;
+  obstacle: () => Promise<SlipwayError | undefined>;
+  /** Is told why, before something is built that could have been downloaded. */
+  onWarning?: OnWarning | undefined;
 }
 
 /** Releases where they can be reached, else builds; but always what the lock was made from, because the other gives other bytes. */
-export function autoSource({ release, go, reachable }: AutoOptions): Source {
-  let answer: Promise<boolean> | undefined;
+export function autoSource({ release, go, obstacle, onWarning }: AutoOptions): Source {
+  let answer: Promise<SlipwayError | undefined> | undefined;
   const explained: Source = {
     identify: (wanted, signal) => go.identify(wanted, signal),
-    fetch: async (wanted, options) => orExplain(go.fetch(wanted, options), await answer),
+    async fetch(wanted, options) {
+      const why = await answer;
+      if (!why) return go.fetch(wanted, options);
+      // Whatever the obstacle is: a proxy that refuses the sites, or has certificates of its own, may well serve Go modules.
+      onWarning?.({ message: `building from Go modules, which can take 20 minutes, because ${why.message}`, hint: why.hint ?? '' });
+      return orExplain(go.fetch(wanted, options), why);
+    },
   };
   return divided(async ({ locked }) => {
     if (locked) return locked.source.startsWith('go:') ? explained : release;
-    return (await (answer ??= reachable())) ? release : explained;
+    return (await (answer ??= obstacle())) ? explained : release;
   });
 }
 
@@ -68,28 +86,30 @@ function divided(choose: (wanted: Wanted) => Promise<Source>): Source {
 }
 
 /** Without a network and without Go, the missing Go is only half of the story. */
-async function orExplain(fetching: Promise<void>, releasesReachable: boolean | undefined): Promise<void> {
+async function orExplain(fetching: Promise<void>, obstacle: SlipwayError): Promise<void> {
   try {
     await fetching;
   } catch (error) {
-    if (releasesReachable !== false || !isSlipwayError(error) || error.code !== 'ARTIFACT_TOOL_MISSING') throw error;
-    throw new SlipwayError(`The release sites cannot be reached, and nothing can be built here: ${error.message}`, {
+    if (!isSlipwayError(error) || error.code !== 'ARTIFACT_TOOL_MISSING') throw error;
+    throw new SlipwayError(`Nothing can be built here, and the release sites cannot be reached: ${obstacle.message}`, {
       code: 'ARTIFACT_SOURCE_UNREACHABLE',
       category: 'unreachable',
-      hint: 'Check the network and HTTPS_PROXY; or set spec.artifacts.source to a mirror; or install what is missing.',
-      cause: error,
+      evidence: error.message,
+      hint: `${obstacle.hint} Or install what is missing to build.`,
+      cause: obstacle,
     });
   }
 }
 
-/** Whether the site that Kubernetes is released on answers within five seconds. */
-export async function releasesReachable(environment: NodeJS.ProcessEnv = process.env): Promise<boolean> {
+/** Why the site that Kubernetes is released on does not answer within five seconds; undefined: it does. */
+export async function obstacleToReleases(environment: NodeJS.ProcessEnv = process.env): Promise<SlipwayError | undefined> {
+  const url = new URL(PROBE);
   try {
     const { status, body } = await get(PROBE, { environment, signal: AbortSignal.timeout(PROBE_MS) });
     body.resume();
-    return status === 200;
+    return status === 200 ? undefined : unreachable(url, `it answered ${status}`);
   } catch (error) {
-    if (isSlipwayError(error)) return false;
-    throw error;
+    if (!isSlipwayError(error)) throw error;
+    return error.code === 'ABORTED' ? unreachable(url, `no answer within ${PROBE_MS / 1000} s`) : error;
   }
 }

@@ -3,7 +3,7 @@ import https from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { SlipwayError, isSlipwayError, messageOf } from '../../base/errors.ts';
-import { isAbort, isDiskError } from '../files.ts';
+import { codeOf, isAbort, isDiskError } from '../files.ts';
 import { proxyFor } from './proxy.ts';
 
 export interface RequestOptions {
@@ -82,14 +82,21 @@ export function statusError(address: string, { status, body }: Reply): SlipwayEr
 /** What the network does to us, as one error; our own errors and those of our disk stay what they are. */
 export function wrap(url: URL, error: unknown): unknown {
   if (isAbort(error)) return new SlipwayError('The download was interrupted', { code: 'ABORTED', category: 'aborted' });
-  return isSlipwayError(error) || isDiskError(error) ? error : unreachable(url, messageOf(error), error);
+  if (isSlipwayError(error) || isDiskError(error)) return error;
+  // When all addresses of a name fail, there is only a code.
+  return unreachable(url, messageOf(error) || String(codeOf(error)), error);
 }
 
-function unreachable(url: URL, why: string, cause?: unknown): SlipwayError {
+/** What OpenSSL says of a certificate whose authority is not known here. */
+const UNTRUSTED = /SELF_SIGNED_CERT|^UNABLE_TO_(GET_ISSUER_CERT|VERIFY_LEAF_SIGNATURE)/;
+
+export function unreachable(url: URL, why: string, cause?: unknown): SlipwayError {
   return new SlipwayError(`${url.host} cannot be used: ${why}`, {
     code: 'ARTIFACT_SOURCE_UNREACHABLE',
     category: 'unreachable',
-    hint: 'Check the network and HTTPS_PROXY; or set spec.artifacts.source to a mirror, a bundle, or go. Run the same command again: what was received is kept.',
+    hint: UNTRUSTED.test(codeOf(cause) ?? '')
+      ? 'If a proxy or a mirror of yours has an authority of its own, set NODE_EXTRA_CA_CERTS to a PEM file with its certificate.'
+      : 'Check the network and HTTPS_PROXY; or set spec.artifacts.source to a mirror, a bundle, or go. Run the same command again: what was received is kept.',
     // A proxy's URL may have its password in it.
     evidence: `${url.origin}${url.pathname}${url.search}`,
     cause,

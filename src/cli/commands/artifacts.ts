@@ -16,7 +16,7 @@ import type { Cluster } from '../../config/cluster.ts';
 import { loadCluster } from '../../config/load.ts';
 import type { Handler } from './command.ts';
 import { exitCodes } from '../result/exit-code.ts';
-import { fetchProgress } from '../render/fetch-progress.ts';
+import { fetchProgress, fetchWarning } from '../render/fetch-progress.ts';
 import { interruptible } from '../run/interrupt.ts';
 import type { Io } from '../io.ts';
 import { architectures, globalOptions, type GlobalOptions } from './options.ts';
@@ -105,7 +105,8 @@ async function neededBy(given: Readonly<Record<string, unknown>>, io: Io): Promi
       .filter((entry) => entry.arch === arch)
       .map(({ name, version, files }): Artefact => ({ name, version, arch, files: Object.keys(files) })),
   ]);
-  return { cluster, options, store: storeFor(cluster, { clusterFile, env: io.env }), lockPath, lock: before, artefacts };
+  const store = storeFor(cluster, { clusterFile, env: io.env, onWarning: fetchWarning(io) });
+  return { cluster, options, store, lockPath, lock: before, artefacts };
 }
 
 function lockedArchitectures({ artifacts }: Lock): Artefact['arch'][] | undefined {

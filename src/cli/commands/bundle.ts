@@ -19,7 +19,7 @@ import { aptOptions, aptSources } from '../bundle/apt-sources.ts';
 import { askSystems, type HostSystem } from '../bundle/ask-systems.ts';
 import type { Handler } from './command.ts';
 import { exitCodes } from '../result/exit-code.ts';
-import { fetchProgress, type FetchProgress } from '../render/fetch-progress.ts';
+import { fetchProgress, fetchWarning, type FetchProgress } from '../render/fetch-progress.ts';
 import { interruptible } from '../run/interrupt.ts';
 import type { Io } from '../io.ts';
 import { architectures } from './options.ts';
@@ -173,7 +173,7 @@ async function artefactParts(
   // A cluster file that installs from a bundle says nothing about where the bundle comes from.
   const artifacts =
     bundlePathOf(cluster) === undefined ? cluster.artifacts : { ...cluster.artifacts, source: 'auto' as const, overrides: {} };
-  const store = storeFor({ artifacts }, { clusterFile, env: io.env });
+  const store = storeFor({ artifacts }, { clusterFile, env: io.env, onWarning: fetchWarning(io) });
   const wanted = archs.flatMap((arch) => artefactsOf(cluster, arch));
   const locked = await store.resolve(wanted, { onProgress: progress.onProgress, signal });
   return locked.map((entry) => ({ store, locked: entry }));

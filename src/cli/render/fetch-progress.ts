@@ -1,5 +1,6 @@
 import { progressText } from '../../artifacts/progress-text.ts';
 import type { ArtifactProgress } from '../../artifacts/source.ts';
+import type { OnWarning } from '../../artifacts/sources.ts';
 import type { Io } from '../io.ts';
 import { emptyLine, screen } from '../writer.ts';
 
@@ -50,4 +51,9 @@ export function fetchProgress({ stderr, animated }: Pick<Io, 'stderr' | 'animate
       if (animated) stderr.write(emptyLine);
     },
   };
+}
+
+/** Writes what a source warns of, in the place of a line that is being redrawn. */
+export function fetchWarning({ stderr, animated }: Pick<Io, 'stderr' | 'animated'>): OnWarning {
+  return ({ message, hint }) => void stderr.write(`${animated ? emptyLine : ''}warning: ${message} (${hint})\n`);
 }

@@ -84,7 +84,7 @@ export async function openCluster({
   const { cluster, locate, warnings } = loaded;
   const clusterFile = resolve(file);
   const state = await openAnyState(stateDirectory(clusterFile, cluster.name), { cluster: cluster.name, passphrase });
-  const store = storeFor(cluster, { clusterFile, env });
+  const store = storeFor(cluster, { clusterFile, env, onWarning: (warning) => emit({ code: 'warning', ...warning }) });
   const bundle = bundleOf(cluster, { clusterFile, env });
   const render = loadTemplates();
   const fleet = createFleet(await targetsOf(cluster), { prompts, signal: stop, log });

@@ -4,7 +4,7 @@ import type { ReadOptions } from '../../artifacts/bundle-file.ts';
 import { defaultCacheDirectory } from '../../artifacts/directories.ts';
 import { checkAgainstLock, readLock, requireLocked } from '../../artifacts/lock-file.ts';
 import { isPackages } from '../../artifacts/package-names.ts';
-import { sourceFor } from '../../artifacts/sources.ts';
+import { sourceFor, type OnWarning } from '../../artifacts/sources.ts';
 import { createStore, type Store } from '../../artifacts/store.ts';
 import type { Artefact, LockedArtefact } from '../../artifacts/types.ts';
 import { SlipwayError, isSlipwayError } from '../../base/errors.ts';
@@ -25,10 +25,13 @@ export function lockPathOf(clusterFile: string): string {
 }
 
 /** The artefacts of a cluster file: its source, its lock, this user's cache. Whoever carried a bundle could have changed it: only the lock vouches for it. */
-export function storeFor(cluster: Pick<Cluster, 'artifacts'>, { clusterFile, env }: ClusterPlace): Store {
+export function storeFor(
+  cluster: Pick<Cluster, 'artifacts'>,
+  { clusterFile, env, onWarning }: ClusterPlace & { onWarning?: OnWarning },
+): Store {
   return createStore({
     cacheDirectory: defaultCacheDirectory(env),
-    source: sourceFor(sourceConfig(cluster, env), env),
+    source: sourceFor(sourceConfig(cluster, env), env, onWarning),
     lockPath: lockPathOf(clusterFile),
     lockedOnly: bundlePathOf(cluster) !== undefined,
   });

@@ -8,7 +8,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
+import { artefactsFor } from '../../../src/artifacts/catalogue.ts';
 import { getText } from '../../../src/artifacts/release/http.ts';
+import { storeFor } from '../../../src/verbs/open/store.ts';
 import { scratch } from './fixture.ts';
 import { closeServer } from './release-server.ts';
 
@@ -101,5 +103,38 @@ describe('a proxy', () => {
     const error = await getText('https://dl.example.com/file', { environment: { ALL_PROXY } }).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ code: 'ENVIRONMENT_INVALID', message });
     expect(inspect(error, { depth: 9 })).not.toContain('hunter2');
+  });
+});
+
+describe('the automatic source says why the release sites cannot be reached', () => {
+  /** On a machine without Go. */
+  async function outcomeBehind(port: number): Promise<{ error: unknown; warnings: unknown[] }> {
+    const env = { HTTPS_PROXY: `http://127.0.0.1:${port}`, PATH: directory, XDG_CACHE_HOME: directory };
+    const warnings: unknown[] = [];
+    const store = storeFor(
+      { artifacts: { source: 'auto', overrides: {}, verifySignatures: false } },
+      { clusterFile: join(directory, 'cluster.yaml'), env, onWarning: (warning) => warnings.push(warning) },
+    );
+    const error = await store.resolve(artefactsFor({ kubernetesVersion: '1.36.3', arch: 'amd64' })).catch((thrown: unknown) => thrown);
+    return { error, warnings };
+  }
+
+  test('before it builds, and when it cannot', async () => {
+    const { error, warnings } = await outcomeBehind(await refusing(407));
+    const message = expect.stringContaining('the proxy answered 407 to CONNECT dl.k8s.io:443');
+    expect(error).toMatchObject({ code: 'ARTIFACT_SOURCE_UNREACHABLE', message, evidence: 'Go is not installed on this machine' });
+    expect(warnings).toMatchObject([{ message }]);
+  });
+
+  test('and how a certificate comes to be trusted', async () => {
+    const { error, warnings } = await outcomeBehind(await leadingTo(await certificateFor('DNS:dl.k8s.io')));
+    const told = { message: expect.stringContaining('self-signed certificate'), hint: expect.stringContaining('NODE_EXTRA_CA_CERTS') };
+    expect(error).toMatchObject(told);
+    expect(warnings).toMatchObject([told]);
+  });
+
+  test('also when nobody answers', async () => {
+    const { error } = await outcomeBehind(await portOf(http.createServer().on('connect', (_, socket: Socket) => sockets.push(socket))));
+    expect(error).toMatchObject({ code: 'ARTIFACT_SOURCE_UNREACHABLE', message: expect.stringContaining('no answer within 5 s') });
   });
 });

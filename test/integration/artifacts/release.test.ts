@@ -10,7 +10,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { artefactsFor } from '../../../src/artifacts/catalogue.ts';
 import { digestKey, digests } from '../../../src/artifacts/release/digests.ts';
-import { getText } from '../../../src/artifacts/release/http.ts';
+import { getText, unreachable } from '../../../src/artifacts/release/http.ts';
 import { publishedAt } from '../../../src/artifacts/release/layout.ts';
 import { releaseSource, type ReleaseOptions } from '../../../src/artifacts/release/source.ts';
 import { autoSource, sourceFor } from '../../../src/artifacts/sources.ts';
@@ -453,7 +453,8 @@ describe('the automatic source', () => {
       release: { ...release, identify: async () => ({ source: 'https://dl', recipe: '' }) },
       go: { ...go, identify: async () => ({ source: 'go:tool', recipe: '' }) },
     };
-    const source = autoSource({ release: bound(named.release), go: bound(named.go), reachable: async () => reachable });
+    const obstacle = async () => (reachable ? undefined : unreachable(new URL('https://dl'), 'it answered 403'));
+    const source = autoSource({ release: bound(named.release), go: bound(named.go), obstacle });
     return createStore({ cacheDirectory: join(directory, `auto-${reachable}`), source, lockPath });
   };
   /** What a text source delivers under the name that it goes by. */

@@ -82,5 +82,7 @@ test('docs/unattended.md has every environment variable that is read, and no oth
   const told = new Set([...table.matchAll(/`([A-Z_]{2,})`/g)].map(([, name]) => name!));
   // Where programs are found, whatever they are.
   names.delete('PATH');
-  expect([...told].sort()).toEqual([...names, 'ALL_PROXY', 'GOPROXY', 'HTTP_PROXY', 'HTTPS_PROXY', 'NO_PROXY'].sort());
+  expect([...told].sort()).toEqual(
+    [...names, 'ALL_PROXY', 'GOPROXY', 'HTTP_PROXY', 'HTTPS_PROXY', 'NO_PROXY', 'NODE_EXTRA_CA_CERTS'].sort(),
+  );
 });
