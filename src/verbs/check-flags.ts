@@ -2,7 +2,7 @@ import { artefactsFor } from '../artifacts/catalogue.ts';
 import { ownArchitecture, printedFlags, unknownGates } from '../artifacts/help.ts';
 import type { Store } from '../artifacts/store.ts';
 import type { Artefact } from '../artifacts/types.ts';
-import type { Where } from '../base/errors.ts';
+import { isSlipwayError, type Where } from '../base/errors.ts';
 import type { Cluster } from '../config/cluster.ts';
 import { flagProblems, type PrintedFlags } from '../config/flags.ts';
 import type { LoadedCluster } from '../config/parse.ts';
@@ -91,11 +91,23 @@ export interface FetchedFlagsQuestion extends FlagsQuestion {
   onFetch(names: readonly string[]): void;
 }
 
-/** Fetches the binaries that were missing, and asks them. Throws as checkFlags and the store do, before any host has been touched. */
-export async function fetchAndCheckFlags({ unchecked, onFetch, ...question }: FetchedFlagsQuestion): Promise<void> {
+/** A bundle and its lock are for the processors of the hosts, which this machine need not have. */
+const NOT_BUNDLED = ['ARTIFACT_NOT_LOCKED', 'ARTIFACT_NOT_IN_BUNDLE'];
+
+/**
+ * Fetches the binaries that were missing, and asks them; returns what stays unchecked because a bundle does not have them. Throws as checkFlags and the
+ * store do, before any host has been touched.
+ */
+export async function fetchAndCheckFlags({ unchecked, onFetch, ...question }: FetchedFlagsQuestion): Promise<Unchecked[]> {
   const missing = unchecked.flatMap((one) => one.missing ?? []);
-  if (missing.length === 0) return;
+  if (missing.length === 0) return [];
   onFetch(missing.map(({ name, version }) => `${name} ${version}`));
-  await question.store.resolve(missing, { signal: question.signal, lock: 'leave' });
+  try {
+    await question.store.resolve(missing, { signal: question.signal, lock: 'leave' });
+  } catch (error) {
+    if (isSlipwayError(error) && NOT_BUNDLED.includes(error.code)) return unchecked.filter((one) => one.missing);
+    throw error;
+  }
   await checkFlags(question);
+  return [];
 }

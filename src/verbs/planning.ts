@@ -95,12 +95,15 @@ export function planning(
   let unchecked: readonly Unchecked[] | undefined;
   let manifests: Manifests | undefined;
   let ownFiles: Context['ownFiles'];
-  const askForFlags = (): Promise<void> =>
-    fetchAndCheckFlags({
+  const askForFlags = async (): Promise<void> => {
+    const left = await fetchAndCheckFlags({
       ...question,
       unchecked: unchecked ?? [],
       onFetch: (names) => emit({ code: 'stage', stage: 'check', detail: `fetching ${names.join(', ')} to ask for flags` }),
     });
+    const hint = 'the bundle has none for this machine: a flag that does not exist keeps the unit from starting';
+    for (const one of left) emit({ code: 'warning', ...uncheckedWarning(one, hint) });
+  };
   const read = (these: Whom): Promise<Gathered<Context>> =>
     gatherFinished(open, skipUnreachable ? { without: 'skipping', ...these } : these);
   // The binaries of another version are seldom here, and it is for them that flags have gone: an upgrade asks them in its rehearsal.

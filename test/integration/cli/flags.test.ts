@@ -1,6 +1,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { bundleSource, writeBundle } from '../../../src/artifacts/bundle.ts';
 import { artefactsFor } from '../../../src/artifacts/catalogue.ts';
 import { ownArchitecture } from '../../../src/artifacts/help.ts';
 import { createStore, type Store } from '../../../src/artifacts/store.ts';
@@ -105,6 +106,17 @@ describe('flags of the cluster file', () => {
     expect([source.fetches, fetched]).toEqual([1, ['kubelet 1.37.2']]);
   });
 
+  test.each([true, false])('stay unchecked where a bundle is for other processors (only what is locked: %s)', async (lockedOnly) => {
+    const [path, lockPath] = [join(directory, 'prod.bundle'), join(directory, 'cluster.lock')];
+    const maker = createStore({ cacheDirectory: join(directory, 'maker'), source, lockPath });
+    const [locked] = await maker.resolve([{ ...artefact('kubelet'), arch: arch === 'amd64' ? 'arm64' : 'amd64' }]);
+    await writeBundle({ parts: [{ store: maker, locked: locked! }], path });
+    store = createStore({ cacheDirectory: join(directory, 'slipway'), source: bundleSource(path), lockPath, lockedOnly });
+    const asked = question(KUBELET);
+    const unchecked = await checkFlags(asked);
+    expect(await fetchAndCheckFlags({ ...asked, store, unchecked, onFetch: () => {} })).toMatchObject([{ flags: ['max-pod', 'v'] }]);
+  });
+
   test('of a binary that says nothing are not refused', async () => {
     await store.resolve([artefact('etcd')]);
     expect(await checkFlags(question('etcd: { args: { heartbeat-interval: 200 } }'))).toEqual([
@@ -114,7 +126,7 @@ describe('flags of the cluster file', () => {
 
   test('cost nothing where there are none', async () => {
     expect(await checkFlags(question('kubelet: { args: {} }'))).toEqual([]);
-    expect(await fetchAndCheckFlags({ ...question('{}'), store, unchecked: [], onFetch: () => {} })).toBeUndefined();
+    expect(await fetchAndCheckFlags({ ...question('{}'), store, unchecked: [], onFetch: () => {} })).toEqual([]);
   });
 });
 
