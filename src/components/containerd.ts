@@ -41,6 +41,12 @@ export const MIRRORS_PROBE = {
 done`,
 };
 
+/** containerd adds /v2 to a path that does not end so, also where it stands further up: https://github.com/containerd/containerd/blob/main/docs/hosts.md#override_path-field */
+function mirrorAt(url: string): { url: string; overridePath: boolean } {
+  const parts = new URL(url).pathname.split('/').filter((part) => part !== '');
+  return { url, overridePath: parts.includes('v2') && parts.at(-1) !== 'v2' };
+}
+
 /** Who makes the control groups of pods. The kubelet and the runtime must agree: https://kubernetes.io/docs/setup/production-environment/container-runtimes/#cgroup-drivers */
 export const cgroupDriver = ({ kernelFeatures }: Facts): 'systemd' | 'cgroupfs' => (kernelFeatures.cgroup === 2 ? 'systemd' : 'cgroupfs');
 
@@ -100,7 +106,7 @@ export const containerd: Component = {
         },
         ...cluster.runtime.registryMirrors.map(({ registry, endpoints }) => ({
           path: `${certs}/${registry}/hosts.toml`,
-          from: { template: 'containerd/hosts.toml.hbs', data: { registry, endpoints } },
+          from: { template: 'containerd/hosts.toml.hbs', data: { registry, endpoints: endpoints.map(mirrorAt) } },
           mode: '0644',
           reloaded: true,
         })),

@@ -1,0 +1,23 @@
+import { expect, test } from '@jest/globals';
+import { contentsOf } from './written.ts';
+
+test.each([
+  ['https://mirror.example.com', false],
+  ['https://mirror.example.com/v2', false],
+  ['https://mirror.example.com/v2/', false],
+  ['https://mirror.example.com/hub', false],
+  ['https://mirror.example.com/v2/hub/v2', false],
+  ['https://v2/hub', false],
+  ['https://mirror.example.com/v2/hub', true],
+  ['https://mirror.example.com/api/v2/hub/', true],
+])('the path of the mirror %s is taken as it is: %s', (url, asItIs) => {
+  const spec = `  runtime: { registryMirrors: [{ registry: docker.io, endpoints: ['${url}', 'https://other.example.com'] }] }\n`;
+  expect(contentsOf('w-1', { spec })['/etc/containerd/certs.d/docker.io/hosts.toml']).toBe(
+    `# Mirrors of docker.io, tried in this order before the registry itself.
+[host."${url}"]
+  capabilities = ['pull', 'resolve']
+${asItIs ? '  override_path = true\n' : ''}[host."https://other.example.com"]
+  capabilities = ['pull', 'resolve']
+`,
+  );
+});
