@@ -69,13 +69,26 @@ export async function readText(url: URL, { body }: Reply, limit = 4 << 20): Prom
 }
 
 /** 5xx and 429 may pass by themselves, other statuses are an answer. */
-export function statusError(address: string, { status, body }: Reply): SlipwayError {
+export function statusError(address: string, { status, headers, body }: Reply): SlipwayError {
   body.resume();
+  if ([403, 429].includes(status) && headers['x-ratelimit-remaining'] === '0') return rateLimited(new URL(address), headers);
   if (status >= 500 || status === 429) return unreachable(new URL(address), `it answered ${status}`);
   return new SlipwayError(`${address} answered ${status}`, {
     code: 'ARTIFACT_NOT_FOUND',
     category: 'failed',
     hint: 'Check that the version exists there; on a mirror, that it has the layout HOST/PATH of the upstream sites.',
+  });
+}
+
+/** https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api#exceeding-the-rate-limit */
+function rateLimited(url: URL, headers: Reply['headers']): SlipwayError {
+  const reset = new Date(Number(headers['x-ratelimit-reset']) * 1000);
+  const until = Number.isNaN(reset.getTime()) ? '' : ` until ${reset.toISOString().slice(11, 16)} UTC`;
+  return new SlipwayError(`${url.host} cannot be used: its rate limit for this address is used up${until}`, {
+    code: 'ARTIFACT_SOURCE_UNREACHABLE',
+    category: 'unreachable',
+    hint: "Run the same command again later, or `slipway artifacts lock` from another network. Keep cluster.lock: with it, GitHub's API is not asked.",
+    evidence: `${url.origin}${url.pathname}`,
   });
 }
 

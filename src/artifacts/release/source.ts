@@ -8,7 +8,7 @@ import { SlipwayError, messageOf } from '../../base/errors.ts';
 import { hidePassword } from '../../base/secrets.ts';
 import { isDiskError, writeStream } from '../files.ts';
 import { progressClock } from '../progress.ts';
-import type { FetchOptions, Source } from '../source.ts';
+import type { FetchOptions, Source, Wanted } from '../source.ts';
 import type { Artefact } from '../types.ts';
 import { unpack } from '../unpack.ts';
 import { digestKey, digests as ofCatalogue } from './digests.ts';
@@ -38,7 +38,7 @@ const PARALLEL = 4;
 /** Counts changes of how files are taken out of what was downloaded. */
 const FORMAT = 'release 1';
 
-/** Upstream's own binaries and images, with the digests that the catalogue has; where it has none, with those that upstream publishes. */
+/** Upstream's own binaries and images, with the digests that the catalogue has; where it has none, with the lock's, or those that upstream publishes. */
 export function releaseSource(options: ReleaseOptions = {}): Source {
   const { mirror, environment = process.env, pausesMs, digests = ofCatalogue, verifySignatures = false } = options;
   const { base, headers } = withoutCredentials(mirror);
@@ -50,9 +50,9 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
 
   const signatureOf = (place: Download | Pull): Download['signature'] =>
     verifySignatures && place.kind === 'download' ? place.signature : undefined;
-  const expectedOf = (artefact: Artefact): Expected | undefined => {
-    const sha256 = digests[digestKey(artefact)];
-    return sha256 === undefined ? undefined : { sha256, saidBy: 'the catalogue of this Slipway' };
+  const expectedOf = (wanted: Wanted): Expected | undefined => {
+    const sha256 = digests[digestKey(wanted.artefact)];
+    return sha256 === undefined ? ofLock(wanted) : { sha256, saidBy: 'the catalogue of this Slipway' };
   };
 
   return {
@@ -67,14 +67,15 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
       const failed = new AbortController();
       const signal = options.signal ? AbortSignal.any([options.signal, failed.signal]) : failed.signal;
       const results = await Promise.allSettled(
-        wanted.map(({ artefact }) =>
+        wanted.map(({ artefact, locked }) =>
           turn(async () => {
             signal.throwIfAborted();
             clock.started(artefact);
             const onBytes = (done: number, total?: number): void => clock.working(artefact, { bytes: { done, total } });
-            const files = await fetchOne(artefact, { options: { ...options, signal }, onBytes });
+            const expected = expectedOf({ artefact, locked });
+            const files = await fetchOne(artefact, expected, { options: { ...options, signal }, onBytes });
             await options.deliver({ artefact, source: sourceOf(artefact), files });
-            clock.finished(artefact, expectedOf(artefact) ? undefined : 'nobody but its site vouches for it');
+            clock.finished(artefact, expected ? undefined : 'nobody but its site vouches for it');
           }).catch((error: unknown) => {
             const first = !signal.aborted;
             failed.abort();
@@ -92,11 +93,10 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
     onBytes: (done: number, total?: number) => void;
   }
 
-  async function fetchOne(artefact: Artefact, task: Task): Promise<Record<string, string>> {
+  async function fetchOne(artefact: Artefact, expected: Expected | undefined, task: Task): Promise<Record<string, string>> {
     const directory = join(task.options.directory, `${artefact.name}-${artefact.version}-${artefact.arch}`);
     await mkdir(directory);
     const place = publishedAt(artefact);
-    const expected = expectedOf(artefact);
     if (place.kind === 'download') return fetchFiles(artefact, { place, expected, directory, task });
     const { signal, partial } = task.options;
     const blobs = join(directory, 'blobs');
@@ -143,6 +143,14 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
       throw isDiskError(error) ? error : unusable(place.url, messageOf(error));
     }
   }
+}
+
+/** The lock has digests of files: that of a download only where it is the file itself, and not of one that was built. */
+function ofLock({ artefact, locked }: Wanted): Expected | undefined {
+  const place = publishedAt(artefact);
+  if (place.kind !== 'download' || place.members || !locked || locked.source.startsWith('go:')) return undefined;
+  const sha256 = locked.files[artefact.files[0]!];
+  return sha256 === undefined ? undefined : { sha256, saidBy: 'cluster.lock' };
 }
 
 /** The user and password of a mirror belong into a header, so that they stand in no lock, log or message. */

@@ -225,6 +225,43 @@ describe('what the catalogue has a digest of', () => {
   });
 });
 
+describe('what only the lock has a digest of', () => {
+  const flanneld = named('flanneld');
+  const withLock = (cache: string): Store =>
+    createStore({
+      cacheDirectory: join(directory, cache),
+      source: releaseSource({ mirror: server.url, environment: {}, pausesMs: [], digests: {} }),
+      lockPath: join(directory, 'cluster.lock'),
+    });
+
+  test('needs no word of the site, unless it comes in an archive', async () => {
+    for (const name of ['flanneld', 'etcd']) await publish(name);
+    const locked = await withLock('first').resolve([flanneld, named('etcd')]);
+    server.intercept = (request, response) => request.url!.startsWith('/api.github.com/') && Boolean(response.writeHead(403).end());
+    const events: ArtifactProgress[] = [];
+    expect(await withLock('second').resolve([flanneld, named('etcd')], { onProgress: (event) => events.push(event) })).toEqual(locked);
+    expect(events.findLast(({ artefact }) => artefact === flanneld)).toMatchObject({ state: 'finished', detail: undefined });
+  });
+
+  test('is refused with other bytes, until it is locked anew', async () => {
+    await publish('flanneld');
+    await withLock('first').resolve([flanneld]);
+    await publish('flanneld');
+    await expect(withLock('second').resolve([flanneld])).rejects.toThrow('cluster.lock says');
+    await withLock('second').resolve([flanneld], { lock: 'replace' });
+  });
+
+  test('is the way around the limit that GitHub sets to questions', async () => {
+    const headers = { 'x-ratelimit-remaining': '0', 'x-ratelimit-reset': Date.UTC(2026, 10, 21, 12, 30) / 1000 };
+    server.intercept = (_, response) => Boolean(response.writeHead(403, headers).end());
+    await expect(withLock('first').resolve([flanneld])).rejects.toMatchObject({
+      code: 'ARTIFACT_SOURCE_UNREACHABLE',
+      message: expect.stringContaining('rate limit for this address is used up until 12:30 UTC'),
+      hint: expect.stringContaining('cluster.lock'),
+    });
+  });
+});
+
 describe('a signature', () => {
   const identity = 'krel-staging@k8s-releng-prod.iam.gserviceaccount.com';
 
