@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { homedir, hostname, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
@@ -83,7 +84,7 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
       hint: 'Name the host in between as ssh.jump, or use ProxyJump in ssh_config.',
     });
   }
-  const configured = (config.get('identityfile') ?? []).filter((file) => !isDefaultIdentity(file)).map(path);
+  const configured = configuredKeys(config, await builtInSettings(fields), path);
   const agentSocket = one('identityagent');
   const known = [
     ...(one('userknownhostsfile')?.split(' ') ?? defaultKnownHosts()),
@@ -113,8 +114,22 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
 
 let builtIn: Promise<Settings> | undefined;
 
+/** What ssh says without any configuration. */
+function builtInSettings(fields: TargetFields): Promise<Settings> {
+  return (builtIn ??= settingsOf({ ...fields, address: 'localhost' }, { configFile: '/dev/null' }));
+}
+
+/** `ssh -G` lists the usual files where none is configured; those are tried silently, and of configured ones some must exist. */
+function configuredKeys(config: Settings, defaults: Settings, path: (text: string) => string): string[] {
+  const filesOf = (settings: Settings): string[] => (settings.get('identityfile') ?? []).map(path);
+  const [files, usual] = [filesOf(config), filesOf(defaults)];
+  // `Host *` often names one of them in a file that is copied to every machine, also to those without that key.
+  const isAbsent = (file: string): boolean => usual.includes(file) && !existsSync(file) && !existsSync(`${file}.pub`);
+  return files.join('\n') === usual.join('\n') || files.every(isAbsent) ? [] : files;
+}
+
 async function algorithmsOf(fields: TargetFields, setting: (key: string) => string | undefined): Promise<Partial<Algorithms>> {
-  const usual = await (builtIn ??= settingsOf({ ...fields, address: 'localhost' }, { configFile: '/dev/null' }));
+  const usual = await builtInSettings(fields);
   const lists = configuredAlgorithms(setting, (key) => usual.get(key)?.[0]);
   const useless = lists.find(({ names }) => names.length === 0);
   if (useless !== undefined) {
@@ -146,13 +161,10 @@ async function resolveJumps(
       options,
       depth + 1,
     );
-    const withKey =
-      hop.identityFiles.length === 0 && fields.identityFile !== undefined
-        ? [expandPath(fields.identityFile, { d: homedir() })]
-        : hop.identityFiles;
+    const ofCluster = fields.identityFile === undefined ? [] : [expandPath(fields.identityFile, { d: homedir() })];
     // Only the first hop is reached as ssh_config says; the others are reached through the hop before them.
     if (chain.length === 0) chain.push(...hop.jump);
-    chain.push({ ...hop, identityFiles: withKey, jump: [] });
+    chain.push({ ...hop, identityFiles: [...new Set([...hop.identityFiles, ...ofCluster])], jump: [] });
   }
   return chain;
 }
@@ -228,11 +240,6 @@ function parseConfig(text: string): Map<string, string[]> {
     config.set(key, [...(config.get(key) ?? []), line.slice(space + 1).trim()]);
   }
   return config;
-}
-
-/** `ssh -G` lists the usual files where none is configured; those are tried silently, configured ones must exist. */
-function isDefaultIdentity(file: string): boolean {
-  return /^(?:~|.*)\/\.ssh\/id_(?:rsa|ecdsa|ecdsa_sk|ed25519|ed25519_sk|xmss|dsa)$/.test(file);
 }
 
 function defaultKnownHosts(): string[] {

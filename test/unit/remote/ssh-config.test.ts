@@ -82,6 +82,17 @@ describe('ssh_config', () => {
     });
   });
 
+  test.each([
+    ['IdentityFile /mnt/c/Users/me/.ssh/id_ed25519', ['/mnt/c/Users/me/.ssh/id_ed25519']],
+    ['IdentityFile ~/.ssh/id_ed25519\nHost *\n  IdentityFile ~/.ssh/github', [home('.ssh/id_ed25519'), home('.ssh/github')]],
+  ])('names keys also where they are called like the usual ones: %j', async (lines, identityFiles) => {
+    expect(await resolve(`Host cp-1\n  ${lines}`)).toMatchObject({ identityFiles });
+  });
+
+  test('that names only a usual key, which this machine does not have, leaves the other usual ones', async () => {
+    expect(await resolve('IdentityFile ~/.ssh/id_ecdsa_sk')).toMatchObject({ identityFiles: [] });
+  });
+
   test('gives way to explicit fields', async () => {
     const target = await resolve(
       'Host cp-1\n  User admin\n  Port 2222\n  IdentityFile ~/other\n  UserKnownHostsFile ~/kh1\n  ProxyJump elsewhere',
@@ -152,10 +163,16 @@ describe('jump hosts', () => {
     });
     expect(jump).toMatchObject([
       { name: 'b1', user: 'op', address: 'b1', port: 2201, identityFiles: [home('mine')], become: 'none', jump: [] },
-      { name: 'b2', user: 'bastion', address: 'b2.example', port: 22, identityFiles: [home('b2')] },
+      { name: 'b2', user: 'bastion', address: 'b2.example', port: 22, identityFiles: [home('b2'), home('mine')] },
       { address: 'fe80::1', port: 23 },
       { address: 'b4', user: 'x' },
     ]);
+  });
+
+  test('are offered their own key first, whatever it is called', async () => {
+    const config = 'Host b1\n  IdentitiesOnly yes\n  IdentityFile /keys/.ssh/id_rsa';
+    const { jump } = await resolve(config, { identityFile: '~/mine', jump: ['b1'] });
+    expect(jump).toMatchObject([{ identityFiles: ['/keys/.ssh/id_rsa', home('mine')], agent: false }]);
   });
 
   test('of ProxyJump are gone through in order, after those of the first of them', async () => {
