@@ -50,12 +50,22 @@ export async function hostKeyCheck(target: Target, options: HostKeyOptions): Pro
   const read = await readKnownHosts(target);
   const { vouched, problem } = await certified(target, read, options);
   return {
-    algorithms: orderedAlgorithms(target, knownTypes([...read, ...vouched], target)),
+    algorithms: orderedAlgorithms(target, knownTypes([...read, ...vouched], knownAs(target))),
     check: async (key) => {
       // Read again: another connection of this run may have recorded the key meanwhile.
       await checkKey(key, target, { ...options, entries: [...(await readKnownHosts(target)), ...vouched], problem });
     },
   };
+}
+
+/** An alias stands for address and port together, as in OpenSSH. */
+function knownAs({ address, port, hostKeyAlias }: Target): { address: string; port: number } {
+  return hostKeyAlias === undefined ? { address, port } : { address: hostKeyAlias, port: 22 };
+}
+
+function knownName(target: Target): string {
+  const { address, port } = knownAs(target);
+  return knownHostsName(address, port);
 }
 
 /**
@@ -67,8 +77,8 @@ async function certified(
   entries: readonly KnownHost[],
   { certificate }: Pick<HostKeyOptions, 'certificate'>,
 ): Promise<{ vouched: KnownHost[]; problem?: string }> {
-  const authorities = authoritiesFor(entries, target);
-  if (authorities.length === 0 || knownTypes(entries, target).length > 0) return { vouched: [] };
+  const authorities = authoritiesFor(entries, knownAs(target));
+  if (authorities.length === 0 || knownTypes(entries, knownAs(target)).length > 0) return { vouched: [] };
   const data = await certificate();
   if (data === undefined) return { vouched: [], problem: 'the host has no certificate' };
   const read = parseCertificate(data);
@@ -76,7 +86,7 @@ async function certified(
   const { key, authority, problem } = read;
   const entry = authorities.find((one) => Buffer.from(one.key, 'base64').equals(authority));
   if (entry === undefined) return { vouched: [], problem: `the host's certificate is from another one (${fingerprint(authority)})` };
-  const reason = problem(target.address.toLowerCase(), new Date());
+  const reason = problem(knownAs(target).address.toLowerCase(), new Date());
   if (reason !== undefined) return { vouched: [], problem: `the host's certificate is no good: ${reason}` };
   await refuseRevoked(target, [authority, data]);
   return { vouched: [{ ...entry, marker: '', type: keyType(key), key: key.toString('base64') }] };
@@ -96,7 +106,7 @@ async function checkKey(
 ): Promise<void> {
   await refuseRevoked(target, [key]);
   const type = keyType(key);
-  const verdict = verify(options.entries, target, { type, key });
+  const verdict = verify(options.entries, knownAs(target), { type, key });
   if (verdict.kind === 'known') return;
   const print = fingerprint(key);
   if (verdict.kind === 'revoked') {
@@ -104,7 +114,7 @@ async function checkKey(
   }
   if (verdict.kind === 'changed') throw changed(target, verdict.entry, { type, print });
 
-  const question: HostKeyQuestion = { host: target.name, address: knownHostsName(target.address, target.port), type, fingerprint: print };
+  const question: HostKeyQuestion = { host: target.name, address: knownName(target), type, fingerprint: print };
   const accepted = target.hostKeys === 'accept-new' || (await options.confirm?.(question)) === true;
   if (!accepted) throw unknown(target, question, options.problem);
   await record(target, type, key);
@@ -132,7 +142,7 @@ const called = (name: string, address: string): string => (name === address ? na
 
 function changed(target: Target, entry: KnownHost, presented: { type: string; print: string }): SlipwayError {
   const known = `${entry.type} ${fingerprint(Buffer.from(entry.key, 'base64'))}`;
-  const name = knownHostsName(target.address, target.port);
+  const name = knownName(target);
   return remoteError(target.name, 'HOST_KEY_CHANGED', {
     message: `the host key of ${called(target.name, name)} has changed: known is ${known}, presented was ${presented.type} ${presented.print}`,
     where: { host: target.name, file: entry.file, line: entry.line },
@@ -144,12 +154,13 @@ function changed(target: Target, entry: KnownHost, presented: { type: string; pr
 
 function unknown(target: Target, question: HostKeyQuestion, problem: string | undefined): SlipwayError {
   const port = target.port === 22 ? '' : `-p ${target.port} `;
+  const renamed = target.hostKeyAlias === undefined ? '' : ` | awk -v name=${quote(question.address)} '!/^#/ { $1 = name; print }'`;
   return remoteError(target.name, 'HOST_KEY_UNKNOWN', {
     message: `the host key of ${called(target.name, question.address)} is not known: ${question.type} ${question.fingerprint}`,
     evidence: problem && `known_hosts has an authority for it, and ${problem}`,
     hint:
       `Compare the fingerprint with the host's own (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub on its console), then record it: ` +
-      `ssh-keyscan ${port}${quote(target.address)} >> ${target.knownHosts[0] ?? '~/.ssh/known_hosts'}`,
+      `ssh-keyscan ${port}${quote(target.address)}${renamed} >> ${target.knownHosts[0] ?? '~/.ssh/known_hosts'}`,
   });
 }
 
@@ -158,7 +169,7 @@ async function readKnownHosts(target: Target): Promise<KnownHost[]> {
   const files = await Promise.all(
     target.knownHosts.map(async (file) => {
       try {
-        return (await linesOf(file))(target);
+        return (await linesOf(file))(knownAs(target));
       } catch (error) {
         if (isCode(error, 'ENOENT', 'ENOTDIR')) return [];
         throw unreadable(target, file, error);
@@ -199,7 +210,7 @@ let recording: Promise<unknown> = Promise.resolve();
 async function record(target: Target, type: string, key: Buffer): Promise<void> {
   const file = target.knownHosts[0];
   if (file === undefined) return;
-  const line = `${knownHostsName(target.address, target.port)} ${type} ${key.toString('base64')}\n`;
+  const line = `${knownName(target)} ${type} ${key.toString('base64')}\n`;
   const mine = recording.then(() => append(file, line));
   recording = mine.catch(() => {});
   try {

@@ -44,8 +44,8 @@ const longestChain = 8;
 
 /**
  * The target with explicit field over ssh_config over OpenSSH's default. Of ssh_config these count: HostName, User, Port, IdentityFile,
- * IdentityAgent, IdentitiesOnly, ProxyJump, UserKnownHostsFile, GlobalKnownHostsFile, RevokedHostKeys, ConnectTimeout, KexAlgorithms, Ciphers, MACs, HostKeyAlgorithms, as
- * `ssh -G` prints them; without ssh only the defaults.
+ * IdentityAgent, IdentitiesOnly, ProxyJump, HostKeyAlias, UserKnownHostsFile, GlobalKnownHostsFile, RevokedHostKeys, ConnectTimeout, KexAlgorithms, Ciphers, MACs,
+ * HostKeyAlgorithms, as `ssh -G` prints them; without ssh only the defaults.
  * Throws SSH_CONFIG_INVALID, SSH_CONFIG_UNSUPPORTED (ProxyCommand, no algorithm that is known here), ADDRESS_INVALID.
  */
 export async function resolveTarget(fields: TargetFields, options: ResolveOptions = {}): Promise<Target> {
@@ -91,6 +91,7 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
     ...(one('globalknownhostsfile')?.split(' ') ?? ['/etc/ssh/ssh_known_hosts']),
   ];
   const certificates = (config.get('certificatefile') ?? []).map(path);
+  const hostKeyAlias = one('hostkeyalias');
   const revoked = one('revokedhostkeys');
   const algorithms = await algorithmsOf(fields, one);
   return {
@@ -105,6 +106,7 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
     ...(Object.keys(algorithms).length === 0 ? {} : { algorithms }),
     become: fields.become,
     hostKeys: fields.hostKeys,
+    ...(hostKeyAlias === undefined ? {} : { hostKeyAlias }),
     knownHosts: fields.knownHosts === undefined ? known.map(path) : [path(fields.knownHosts)],
     ...(revoked === undefined || revoked === 'none' ? {} : { revokedHostKeys: path(revoked) }),
     jump: await resolveJumps(jumps, fields, { options, depth }),

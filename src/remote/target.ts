@@ -25,6 +25,8 @@ export interface Target {
   algorithms?: Partial<Algorithms> | undefined;
   become: 'sudo' | 'none';
   hostKeys: HostKeyPolicy;
+  /** HostKeyAlias of ssh_config: what known_hosts and a certificate call the host, in place of address and port. */
+  hostKeyAlias?: string | undefined;
   /** known_hosts files to read, in order; new keys go to the first. */
   knownHosts: readonly string[];
   /** RevokedHostKeys of ssh_config: keys that are refused whatever known_hosts says. */

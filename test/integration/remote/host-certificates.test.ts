@@ -75,6 +75,13 @@ test.each([
   await works(server.target());
 });
 
+test('a certificate is for the HostKeyAlias, where there is one', async () => {
+  const server = await certified({ flags: ['-h', '-n', 'first'] });
+  await writeFile(server.knownHosts, `@cert-authority first,second ${await readFile(`${authority}.pub`, 'utf8')}`);
+  await works(server.target({ hostKeyAlias: 'first' }));
+  expect((await refusal(server.target({ hostKeyAlias: 'second' }))).evidence).toContain('not for second');
+});
+
 test('a certificate is seen through a jump host too', async () => {
   const server = await certified();
   const jump = await startSshd([], ['ed25519']);

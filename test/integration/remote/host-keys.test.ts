@@ -1,6 +1,8 @@
+import { exec } from 'node:child_process';
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { isSlipwayError, type SlipwayError } from '../../../src/base/errors.ts';
 import { connect, type ConnectOptions } from '../../../src/remote/connect.ts';
@@ -192,4 +194,32 @@ test('keys of several hosts recorded at the same time are all there', async () =
   const lines = (await readFile(file, 'utf8')).split('\n').filter(Boolean);
   expect(lines.sort()).toEqual(servers.map((one) => one.hostKeyLines['ed25519']!.trim()).sort());
   await Promise.all(servers.map((one) => one.stop()));
+});
+
+describe('a host with a HostKeyAlias', () => {
+  const aliased = async (text: string): Promise<Target> => server.target({ hostKeyAlias: 'first', knownHosts: [await knownHosts(text)] });
+  const asFirst = (line: string): string => line.replace(/^\S+/, 'first');
+
+  test('is looked up by that alone, without its port', async () => {
+    await works(await aliased(wrongLine('ed25519') + asFirst(server.hostKeyLines['ecdsa']!)), { prompts: person(false) });
+    expect(await refusal(await aliased(server.hostKeyLines['ed25519']! + asFirst(wrongLine('ed25519'))))).toMatchObject({
+      code: 'HOST_KEY_CHANGED',
+      hint: expect.stringContaining('ssh-keygen -R first '),
+    });
+  });
+
+  test('is asked about and recorded by it', async () => {
+    const [target, prompts] = [await aliased(''), person(true)];
+    await works(target, { prompts });
+    expect(prompts.questions).toMatchObject([{ address: 'first' }]);
+    expect(await readFile(target.knownHosts[0]!, 'utf8')).toMatch(/^first ssh-ed25519 \S+\n$/);
+  });
+
+  test('is known after the command of the hint', async () => {
+    const target = await aliased('');
+    const { hint } = await refusal(target);
+    await promisify(exec)(hint!.slice(hint!.indexOf('ssh-keyscan')));
+    expect(await readFile(target.knownHosts[0]!, 'utf8')).toMatch(/^(first .*\n)+$/);
+    await works(target, { prompts: person(false) });
+  });
 });

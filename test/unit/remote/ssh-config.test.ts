@@ -114,6 +114,7 @@ describe('ssh_config', () => {
     ['IdentityAgent ~/agent.sock', { agent: true, agentSocket: home('agent.sock') }],
     ['IdentitiesOnly yes', { agent: false }],
     ['CertificateFile ~/key-cert.pub', { certificates: [home('key-cert.pub')] }],
+    ['HostKeyAlias first', { hostKeyAlias: 'first' }],
     ['RevokedHostKeys ~/revoked', { revokedHostKeys: home('revoked') }],
   ])('understands %s', async (line, expected) => {
     expect(await resolve(`Host *\n  ${line}`)).toMatchObject(expected);
