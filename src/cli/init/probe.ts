@@ -3,7 +3,9 @@ import type { Cluster, Host } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { isClockLine, parseFacts } from '../../facts/parse.ts';
 import { factsScript } from '../../facts/script.ts';
-import { connect } from '../../remote/connect.ts';
+import { connectThrough } from '../../remote/connect.ts';
+import { createHops, type Hops } from '../../remote/hops.ts';
+import type { Runner } from '../../remote/runner.ts';
 import type { HostKeyQuestion, Prompts, SecretQuestion } from '../../remote/target.ts';
 import { targetsOf } from '../../verbs/open/targets.ts';
 
@@ -42,11 +44,11 @@ const PEERS = 3;
 /** Logs in to the hosts, reads their facts, and leaves. */
 export const sshProbe: Probe = async (request, onResult) => {
   const waiting = request.cluster.hosts.filter(({ name }) => request.hosts.includes(name));
-  const desk = helpDesk(request);
+  const shared = { ...helpDesk(request), hops: createHops() };
   const work = async (): Promise<void> => {
-    for (let host = waiting.shift(); host !== undefined; host = waiting.shift()) onResult(host.name, await look(host, request, desk));
+    for (let host = waiting.shift(); host !== undefined; host = waiting.shift()) onResult(host.name, await look(host, request, shared));
   };
-  await Promise.all(Array.from({ length: Math.min(AT_ONCE, waiting.length) }, work));
+  await Promise.all(Array.from({ length: Math.min(AT_ONCE, waiting.length) }, work)).finally(() => shared.hops.close());
 };
 
 /** Answers all connections of one look; they share it, so that a passphrase is asked for once. */
@@ -86,11 +88,15 @@ function wantedFor({ code, where }: SlipwayError, host: string, asked: readonly 
   return asked.findLast((question) => question.host === (where.host ?? host) || question.subject === where.file);
 }
 
-async function look(host: Host, request: ProbeRequest, { prompts, unknownKeys, asked }: HelpDesk): Promise<ProbeResult> {
+async function look(
+  host: Host,
+  request: ProbeRequest,
+  { prompts, unknownKeys, asked, hops }: HelpDesk & { hops: Hops },
+): Promise<ProbeResult> {
   try {
     const [target] = await targetsOf({ ...request.cluster, hosts: [host] });
     if (target === undefined) throw bug(`no way to reach ${host.name}`);
-    const runner = await connect(target, { prompts, signal: request.signal });
+    const { runner } = await connectThrough(target, hops, { prompts, signal: request.signal });
     try {
       return { kind: 'facts', facts: await readFacts(host.name, runner, request) };
     } finally {
@@ -104,7 +110,7 @@ async function look(host: Host, request: ProbeRequest, { prompts, unknownKeys, a
   }
 }
 
-async function readFacts(name: string, runner: Awaited<ReturnType<typeof connect>>, { cluster, signal }: ProbeRequest): Promise<Facts> {
+async function readFacts(name: string, runner: Runner, { cluster, signal }: ProbeRequest): Promise<Facts> {
   const peers = cluster.hosts
     .filter((other) => other.name !== name)
     .map((other) => other.privateAddress ?? other.address)

@@ -1,10 +1,11 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { hostname, userInfo } from 'node:os';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { keyId, type ProbeRequest, type ProbeResult, sshProbe } from '../../../src/cli/init/probe.ts';
 import { parseCluster } from '../../../src/config/parse.ts';
 import { freePort, startSshd, type Sshd } from '../../helpers/sshd.ts';
+import { startSshServer } from '../../helpers/ssh-server.ts';
 
 let sshd: Sshd;
 let knownHosts: string;
@@ -73,4 +74,21 @@ test('a host that does not answer does not keep another one from answering', asy
 
 test('an interruption ends it', async () => {
   await expect(look(await request({ signal: AbortSignal.abort() }))).rejects.toMatchObject({ code: 'ABORTED' });
+});
+
+test('hosts behind a jump host share one login there, which ends with the look', async () => {
+  const jump = await startSshServer();
+  try {
+    await writeFile(knownHosts, (await readFile(sshd.knownHosts, 'utf8')) + jump.hostKeyLines['ed25519']!);
+    await appendFile(join(sshd.directory, 'authorized_keys'), await readFile(`${jump.identityFile}.pub`));
+    const { cluster, ...rest } = await request({ hosts: ['a', 'b', 'c'] });
+    const first = cluster.hosts[0]!;
+    const ssh = { ...first.ssh, identityFile: jump.identityFile, jump: [`admin@127.0.0.1:${jump.port}`] };
+    const results = await look({ ...rest, cluster: { ...cluster, hosts: rest.hosts.map((name) => ({ ...first, name, ssh })) } });
+    expect(Object.values(results).map(({ kind }) => kind)).toEqual(['facts', 'facts', 'facts']);
+    expect(jump.credentials).toHaveLength(1);
+    await jump.idle();
+  } finally {
+    await jump.stop();
+  }
 });
