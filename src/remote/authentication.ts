@@ -1,12 +1,14 @@
-import type { AnyAuthMethod, AuthenticationType, Prompt } from 'ssh2';
+import type { AnyAuthMethod, AuthenticationType, Client, Prompt } from 'ssh2';
 import type { SlipwayError } from '../base/errors.ts';
 import type { Asker } from './asker.ts';
 import { identities } from './identities.ts';
 import type { Target } from './target.ts';
 
 export interface Authentication {
-  /** ssh2's authHandler: called for every next attempt with what the server still allows. */
-  next(left: AuthenticationType[] | null, partial: boolean | null, use: (method: AnyAuthMethod | false) => void): void;
+  /** ssh2's authHandler: called for every next attempt. What it says of the last one may be stale: see onRefusal. */
+  next(left: unknown, partial: unknown, use: (method: AnyAuthMethod | false) => void): void;
+  /** To be called after the handshake, before the first attempt. */
+  listen(client: Client): void;
   failure(): SlipwayError | undefined;
   readonly offered: readonly string[];
   readonly certificates: readonly string[];
@@ -21,6 +23,19 @@ export interface Authentication {
   unanswered(): readonly string[];
 }
 
+type Refusal = [left: AuthenticationType[], partial: boolean];
+
+/** ssh2 keeps to itself what the server says to a key of an agent, and to ask again (`none`) counts as a failure against MaxAuthTries. */
+function onRefusal(client: Client, listener: (refusal: Refusal) => void): void {
+  type Handlers = { USERAUTH_FAILURE: (protocol: unknown, ...refusal: Refusal) => void };
+  const handlers = (client as unknown as { _protocol: { _handlers: Handlers } })._protocol._handlers;
+  const own = handlers.USERAUTH_FAILURE;
+  handlers.USERAUTH_FAILURE = (protocol, ...refusal) => {
+    listener(refusal);
+    own(protocol, ...refusal);
+  };
+}
+
 /** A login's own password and nothing else: not "One-time password:", "New password:" or "Password and code:". */
 const passwordPrompt = /^(?:\S+'s |(?:unix|ldap|login) |enter (?:your )?)?password(?: for \S+)?:?$/i;
 
@@ -29,7 +44,8 @@ export async function authentication(target: Target, asker: Asker): Promise<Auth
   const keys = await identities(target, asker);
   const username = target.user;
   const tried = new Set<string>();
-  let accepted: readonly string[] = [];
+  const agents = [...keys.agents];
+  let last: Refusal | undefined;
   let passwordTried = false;
   let withheld = false;
   const unanswered: string[] = [];
@@ -42,10 +58,9 @@ export async function authentication(target: Target, asker: Asker): Promise<Auth
 
   const method = async (left: AuthenticationType[] | null, partial: boolean): Promise<AnyAuthMethod | false> => {
     const untried = (name: string): boolean => !tried.has(name) && (left === null || left.includes(name as AuthenticationType));
-    if (keys.offered.length > 0 && untried('publickey')) {
-      tried.add('publickey');
-      return { type: 'agent', username, agent: keys.agent };
-    }
+    if (keys.failure() !== undefined) return false;
+    // One at a time: after the right key the server may want something else, and would count every further one as a failure.
+    if (agents.length > 0 && (left?.includes('publickey') ?? true)) return { type: 'agent', username, agent: agents.shift()! };
     if (left === null && !tried.has('none')) {
       tried.add('none');
       return { type: 'none', username };
@@ -84,15 +99,16 @@ export async function authentication(target: Target, asker: Asker): Promise<Auth
   };
 
   return {
-    next(left, partial, use) {
-      if (left !== null) accepted = left;
-      method(left, partial === true).then(use, () => use(false));
+    next(_left, _partial, use) {
+      const [left, partial] = last ?? [null, false];
+      method(left, partial).then(use, () => use(false));
     },
+    listen: (client) => onRefusal(client, (refusal) => (last = refusal)),
     failure: keys.failure,
     offered: keys.offered,
     certificates: keys.certificates,
     problems: keys.problems,
-    accepted: () => accepted,
+    accepted: () => last?.[0] ?? [],
     passwordTried: () => passwordTried,
     withheld: () => withheld,
     unanswered: () => unanswered,

@@ -9,8 +9,8 @@ import { keyFileIdentity, parseKey, type Identity, type KeyFileContext } from '.
 import type { Target } from './target.ts';
 
 export interface Identities {
-  /** Offers the keys in order; a passphrase is asked for only when the server has accepted the key. */
-  agent: InstanceType<typeof ssh2.BaseAgent>;
+  /** One for each key, in order; a passphrase is asked for only when the server has accepted the key. */
+  agents: readonly InstanceType<typeof ssh2.BaseAgent>[];
   /** Names of the keys that are offered, for the message when none is accepted. */
   offered: readonly string[];
   /** OpenSSH certificates that were seen and passed over: ssh2 cannot use them. */
@@ -45,32 +45,25 @@ export async function identities(target: Target, asker: Asker): Promise<Identiti
   if (offered.length === 0 && problems[0] !== undefined) throw problems[0];
 
   let failure: SlipwayError | undefined;
-  class Offered extends ssh2.BaseAgent {
-    getIdentities(callback: (error?: Error | null, keys?: (Buffer | ParsedKey)[]) => void): void {
-      callback(
-        null,
-        offered.map((identity) => identity.publicKey),
-      );
-    }
+  const agentOf = (identity: Identity): Identities['agents'][number] =>
+    new (class extends ssh2.BaseAgent {
+      getIdentities(callback: (error?: Error | null, keys?: (Buffer | ParsedKey)[]) => void): void {
+        callback(null, [identity.publicKey]);
+      }
 
-    override sign(...[key, data, options, callback]: SignArguments): void {
-      const done = typeof options === 'function' ? options : callback!;
-      const settings = typeof options === 'function' ? {} : options;
-      const blob = publicBlob(key);
-      const identity = offered.find((one) => blob !== undefined && one.publicKey.equals(blob));
-      const signing =
-        identity === undefined ? Promise.reject(new Error('the key is not among those offered')) : identity.sign(data, settings);
-      signing.then(
-        (signature) => done(null, signature),
-        (error: unknown) => {
-          failure ??= signFailure(target, identity?.name ?? 'key', error);
-          done(failure);
-        },
-      );
-    }
-  }
+      override sign(...[, data, options, callback]: SignArguments): void {
+        const done = typeof options === 'function' ? options : callback!;
+        identity.sign(data, typeof options === 'function' ? {} : options).then(
+          (signature) => done(null, signature),
+          (error: unknown) => {
+            failure ??= signFailure(target, identity.name, error);
+            done(failure);
+          },
+        );
+      }
+    })();
   return {
-    agent: new Offered(),
+    agents: offered.map(agentOf),
     offered: offered.map(({ name }) => name),
     certificates,
     problems: problems.map(messageOf),
@@ -84,11 +77,6 @@ type SignArguments = [
   options: SigningRequestOptions | SignCallback,
   callback?: SignCallback,
 ];
-
-function publicBlob(key: ParsedKey | Buffer | string): Buffer | undefined {
-  const parsed = parseKey(key);
-  return parsed instanceof Error ? undefined : parsed.getPublicSSH();
-}
 
 function signFailure(target: Target, name: string, error: unknown): SlipwayError {
   if (typeof error === 'object' && error !== null && 'category' in error) return error as SlipwayError;

@@ -134,7 +134,10 @@ async function dialOnce(target: Target, options: DialOptions, progress: { handsh
     const client = ssh.connection!;
     // node-ssh takes its error listener away once connected; then a reset would end the whole program.
     client.on('error', () => {});
-    client.once('handshake', () => (progress.handshaken = true));
+    client.once('handshake', () => {
+      progress.handshaken = true;
+      auth.listen(client);
+    });
     client.on('change password', () => fail(passwordExpired(target)));
     const loggedIn = connecting.catch((error: unknown) => {
       throw auth.failure() ?? handshakeError(target, error, auth);

@@ -247,6 +247,47 @@ describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (meth
   });
 });
 
+describe('several keys', () => {
+  let strangers: string[];
+  beforeAll(async () => {
+    strangers = [0, 1, 2].map((i) => join(sshd.directory, `several_${i}`));
+    for (const path of strangers) await generateKey(path, 'ed25519');
+  });
+
+  test('are not offered on where one was enough and the server wants another proof', async () => {
+    const strict = await startSshd(
+      ['AuthenticationMethods publickey,password', 'PasswordAuthentication yes', 'MaxAuthTries 2'],
+      ['ed25519'],
+    );
+    try {
+      const prompts = person(() => undefined);
+      const identityFiles = [strangers[0]!, strict.identityFile, ...strangers.slice(1)];
+      const error = await refusal(strict.target({ identityFiles }), { prompts });
+      expect(prompts.questions).toMatchObject([{ kind: 'password' }]);
+      expect(error.message).toContain('the server accepts: password');
+    } finally {
+      await strict.stop();
+    }
+  });
+
+  test('are offered on where the server wants two', async () => {
+    const strict = await startSshd(['AuthenticationMethods publickey,publickey'], ['ed25519']);
+    try {
+      await appendFile(join(strict.directory, 'authorized_keys'), await readFile(`${strangers[2]}.pub`));
+      await works(strict.target({ identityFiles: [strict.identityFile, ...strangers] }));
+    } finally {
+      await strict.stop();
+    }
+  });
+
+  test('of which the accepted one cannot sign make nobody type a password', async () => {
+    const server = await serverWith({ methods: ['publickey', 'password'], password: 'hunter2' });
+    const prompts = person(() => 'hunter2');
+    const error = await refusal(server.target({ identityFiles: [...strangers, `${server.identityFile}.pub`] }), { prompts });
+    expect([error.code, prompts.questions]).toEqual(['KEY_UNUSABLE', []]);
+  });
+});
+
 describe('a login that asks for more than the password', () => {
   const code = "One-time password (OATH) for `admin': ";
 
