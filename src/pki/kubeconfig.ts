@@ -1,10 +1,17 @@
 import { Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml';
 import { bug, SlipwayError } from '../base/errors.ts';
 
+export interface KubeconfigServer {
+  name: string;
+  url: string;
+  /** A name of the server's certificate, where the URL has none. */
+  tlsName?: string | undefined;
+}
+
 export interface KubeconfigOptions {
   cluster: string;
   /** One for each way to the API, the first is the current context; a lone one takes the cluster's name as its context. URLs with port. */
-  servers: readonly { name: string; url: string }[];
+  servers: readonly KubeconfigServer[];
   user: string;
   /** PEM. */
   certificate: string;
@@ -21,7 +28,14 @@ export function operatorKubeconfig({ cluster, servers, user, certificate, key, a
   const document = new Document({
     apiVersion: 'v1',
     kind: 'Config',
-    clusters: servers.map(({ url }, i) => ({ name: names[i], cluster: { server: url, 'certificate-authority-data': base64(authority) } })),
+    clusters: servers.map(({ url, tlsName }, i) => ({
+      name: names[i],
+      cluster: {
+        server: url,
+        ...(tlsName === undefined ? {} : { 'tls-server-name': tlsName }),
+        'certificate-authority-data': base64(authority),
+      },
+    })),
     users: [{ name: qualifiedUser, user: { 'client-certificate-data': base64(certificate), 'client-key-data': base64(key) } }],
     contexts: names.map((name) => ({ name, context: { cluster: name, user: qualifiedUser } })),
     'current-context': names[0],

@@ -6,8 +6,11 @@ import { isSlipwayError, messageOf, SlipwayError } from '../../base/errors.ts';
 import { clusterAdmins } from '../../components/groups.ts';
 import { clientCertificate } from '../../components/kubernetes-client.ts';
 import { controlPlanes } from '../../components/topology.ts';
-import { mergeKubeconfig, operatorKubeconfig } from '../../pki/kubeconfig.ts';
+import { isIPv4, isIPv6, rangeOf } from '../../config/addresses.ts';
+import type { Cluster } from '../../config/cluster.ts';
+import { mergeKubeconfig, operatorKubeconfig, type KubeconfigServer } from '../../pki/kubeconfig.ts';
 import type { CertificateSpec } from '../../pki/types.ts';
+import { targetsOf } from '../../verbs/open/targets.ts';
 import type { Io } from '../io.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { withSession } from '../run/session.ts';
@@ -36,10 +39,7 @@ export const kubeconfig: Handler = async ({ options: given }, io) => {
     const { endpoint } = cluster.api;
     const text = operatorKubeconfig({
       cluster: cluster.name,
-      servers:
-        endpoint === 'node-local'
-          ? controlPlanes(cluster).map(({ name, address }) => ({ name, url: `https://${address}:6443` }))
-          : [{ name: 'api', url: `https://${endpoint.host}:${endpoint.port}` }],
+      servers: endpoint === 'node-local' ? await apiServers(cluster) : [{ name: 'api', url: `https://${endpoint.host}:${endpoint.port}` }],
       user: spec.commonName,
       certificate: certificatePem,
       key: keyPem,
@@ -53,6 +53,22 @@ export const kubeconfig: Handler = async ({ options: given }, io) => {
     return exitCodes.ok;
   });
 };
+
+/** A host's `address` is for SSH: it may be an alias of ssh_config, or the near end of a forwarded port, and kubectl knows of neither. */
+async function apiServers(cluster: Cluster): Promise<KubeconfigServer[]> {
+  const hosts = controlPlanes(cluster);
+  const targets = await targetsOf({ ...cluster, hosts });
+  return hosts.map(({ name, address, privateAddress }, i) => {
+    const resolved = targets[i]!.address;
+    const server = isLoopback(resolved) ? (privateAddress ?? resolved) : resolved;
+    const isCertified = [address.toLowerCase(), privateAddress].includes(server.toLowerCase());
+    return { name, url: `https://${isIPv6(server) ? `[${server}]` : server}:6443`, tlsName: isCertified ? undefined : 'kubernetes' };
+  });
+}
+
+function isLoopback(address: string): boolean {
+  return isIPv4(address) ? rangeOf(address) === 'loopback' : ['localhost', '::1'].includes(address);
+}
 
 const DAY = 24;
 

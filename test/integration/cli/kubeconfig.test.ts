@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
+import { quote } from '../../../src/base/quote.ts';
 import { main } from '../../../src/cli/main.ts';
 import { givenAuthority } from '../../../src/pki/given.ts';
 import { openState, stateDirectory } from '../../../src/pki/state.ts';
@@ -39,6 +40,27 @@ test('a kubeconfig is for an administrator and ends within a day', async () => {
   const certificate = certificateOf(out);
   expect([code, certificate.subject]).toEqual([0, 'O=slipway:cluster-admins\nCN=admin']);
   expect(Date.parse(certificate.validTo) - Date.now()).toBeLessThanOrEqual(24 * 3_600_000 + 1_000);
+});
+
+test.each([
+  ['address: 10.0.0.11', { server: 'https://10.0.0.11:6443' }],
+  ['address: cp.example.com', { server: 'https://cp.example.com:6443' }],
+  ['address: alias', { server: 'https://203.0.113.7:6443', 'tls-server-name': 'kubernetes' }],
+  ['address: alias, privateAddress: 10.0.0.11', { server: 'https://203.0.113.7:6443', 'tls-server-name': 'kubernetes' }],
+  ['address: six', { server: 'https://[2001:db8::7]:6443', 'tls-server-name': 'kubernetes' }],
+  ['address: forwarded, privateAddress: 10.0.0.11', { server: 'https://10.0.0.11:6443' }],
+  ['address: 127.0.0.1, privateAddress: 10.0.0.11, ssh: { port: 2222 }', { server: 'https://10.0.0.11:6443' }],
+  ['address: localhost', { server: 'https://localhost:6443' }],
+])('a control plane with %s is named so that kubectl finds it and trusts it', async (host, expected) => {
+  const config = join(directory, 'ssh_config');
+  await writeFile(config, 'Host alias\n HostName 203.0.113.7\nHost six\n HostName 2001:db8::7\nHost forwarded\n HostName localhost\n');
+  await writeFile(file, `metadata: { name: prod }\nspec: { hosts: [{ name: cp-1, ${host}, roles: [control-plane] }] }\n`);
+  // ssh finds the user's configuration by passwd, not by HOME.
+  const path = process.env['PATH']!;
+  await writeFile(join(directory, 'ssh'), `#!/bin/sh\nPATH=${quote(path)} exec ssh -F ${quote(config)} "$@"\n`, { mode: 0o755 });
+  process.env['PATH'] = `${directory}:${path}`;
+  const { out } = await kubeconfig().finally(() => (process.env['PATH'] = path));
+  expect(parse(out).clusters[0].cluster).toEqual({ ...expected, 'certificate-authority-data': expect.any(String) });
 });
 
 test('with --merge it goes where kubectl looks, for nobody else to read, beside what is there', async () => {
