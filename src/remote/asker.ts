@@ -22,21 +22,40 @@ export function askerFor(prompts: Prompts | undefined): Asker {
 
 function createAsker(prompts: Prompts): Asker {
   let last: Promise<unknown> = Promise.resolve();
-  const inTurn = <T>(ask: () => Promise<T>): Promise<T> => {
-    const mine = last.then(ask);
+  const inTurn = <T>(task: () => Promise<T>): Promise<T> => {
+    const mine = last.then(task);
     last = mine.catch(() => {});
     return mine;
   };
+  const ask = sharing(prompts);
   const secrets = new Map<string, Promise<string | undefined>>();
   return {
     secret(question) {
       if (question.kind === 'answer') return inTurn(() => prompts.secret(question));
       const key = `${question.kind} ${question.subject}`;
-      const answer = secrets.get(key) ?? inTurn(() => prompts.secret(question));
+      const answer = secrets.get(key) ?? inTurn(() => ask(question));
       secrets.set(key, answer);
       return answer;
     },
     hostKey: (question) => inTurn(() => prompts.hostKey(question)),
     waitFor: (task) => task(),
+  };
+}
+
+/** A host is a stranger: it gets the password of another only where a person has said so. For one question at a time. */
+function sharing(prompts: Prompts): Asker['secret'] {
+  const firsts = new Map<string, { password: string; isForAll?: boolean }>();
+  return async (question) => {
+    const { kind, subject, host } = question;
+    if (kind !== 'password' && kind !== 'sudo-password') return prompts.secret(question);
+    const user = subject.slice(0, -`@${host}`.length);
+    const first = firsts.get(`${kind} ${user}`);
+    if (first !== undefined) {
+      first.isForAll ??= (await prompts.sameForAll?.({ kind, user })) ?? false;
+      return first.isForAll ? first.password : prompts.secret(question);
+    }
+    const password = await prompts.secret(question);
+    if (password !== undefined) firsts.set(`${kind} ${user}`, { password });
+    return password;
   };
 }

@@ -56,9 +56,16 @@ export interface SecretQuestion {
   host: string;
 }
 
+export interface SharingQuestion {
+  kind: 'password' | 'sudo-password';
+  user: string;
+}
+
 /** The questions a connection may have. The remote room never asks itself: the command line passes these in; `undefined` means "nobody can answer". */
 export interface Prompts {
   /** Asked at most once for each user@host or key file, except for an `answer`; what is said is kept in memory for the run. */
   secret(question: SecretQuestion): Promise<string | undefined>;
+  /** Whether what was said for one host may go to all hosts of that user. Asked once for each kind and user, when a second host wants it. Default: no. */
+  sameForAll?(question: SharingQuestion): Promise<boolean>;
   hostKey(question: HostKeyQuestion): Promise<boolean>;
 }

@@ -37,6 +37,15 @@ export function prompts(
       hide(answer);
       return answer;
     },
+    async sameForAll({ kind, user }) {
+      if (!askable || io.secrets[variables[kind]]) return false;
+      await settle();
+      const { default: inquirer } = await import('inquirer');
+      const { answer } = await inquirer.prompt<{ answer: boolean }>([
+        { type: 'confirm', name: 'answer', default: false, message: shown(`The same ${kind.replace('-', ' ')} for all hosts of ${user}?`) },
+      ]);
+      return answer;
+    },
     async hostKey({ host, address, type, fingerprint }) {
       if (!askable || options.yes) return false;
       await settle();
