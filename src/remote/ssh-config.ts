@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
-import { homedir, hostname, userInfo } from 'node:os';
+import { homedir, hostname } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import pLimit from 'p-limit';
 import { SlipwayError } from '../base/errors.ts';
 import { configuredAlgorithms, usualAlgorithms, type Algorithms } from './algorithms.ts';
+import { localUser } from './local-user.ts';
 import { particularHosts } from './ssh-config-files.ts';
 import type { HostKeyPolicy, Target } from './target.ts';
 
@@ -62,18 +63,19 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
   const config = await settingsOf(fields, options);
   const one = (key: string): string | undefined => config.get(key)?.[0];
   const address = one('hostname') ?? fields.address;
-  const user = fields.user ?? one('user') ?? userInfo().username;
+  const local = localUser();
+  const user = fields.user ?? one('user') ?? local.username;
   const port = fields.port ?? Number(one('port') ?? 22);
   const tokens = {
     '%': '%',
     d: homedir(),
     h: address,
-    i: String(userInfo().uid),
+    i: String(local.uid),
     l: hostname(),
     n: fields.address,
     p: String(port),
     r: user,
-    u: userInfo().username,
+    u: local.username,
   };
   const path = (text: string): string => expandPath(text, tokens);
 
@@ -222,8 +224,8 @@ async function sshG(fields: TargetFields, flags: readonly string[]): Promise<{ s
     execa('ssh', ['-G', '-T', ...flags, '--', fields.address], { reject: false, timeout: 10_000, stdin: 'ignore' }),
   );
   if (result.exitCode === 0) return result;
-  // No ssh on this machine: its settings cannot be known, and are not needed.
-  if (result.code === 'ENOENT') return { stdout: '', stderr: '' };
+  // No ssh on this machine, or none for a user whom passwd does not have: its settings cannot be known, and are not needed.
+  if (result.code === 'ENOENT' || result.stderr.includes('No user exists for uid')) return { stdout: '', stderr: '' };
   throw new SlipwayError(`ssh cannot read its configuration for ${fields.address}`, {
     code: 'SSH_CONFIG_INVALID',
     category: 'usage',

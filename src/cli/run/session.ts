@@ -1,9 +1,10 @@
-import { hostname, userInfo } from 'node:os';
+import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { SlipwayErrors } from '../../base/errors.ts';
 import { ownVersion } from '../../base/package-root.ts';
 import { loadCluster } from '../../config/load.ts';
 import type { LoadedCluster } from '../../config/parse.ts';
+import { localUser } from '../../remote/local-user.ts';
 import { openCluster, type OpenCluster } from '../../verbs/open/cluster.ts';
 import { limitTo } from '../../verbs/open/limit.ts';
 import { askPassphrase } from '../ask/backup-keys.ts';
@@ -53,7 +54,7 @@ export async function withSession<T>(
   try {
     open = await openCluster({
       ...{ loaded, verb, limit, file: options.file, skipCheck: options.skipCheck, env: io.env, emit: outlets.emit, stop: interrupt.signal },
-      operator: `${userInfo().username}@${hostname()}`,
+      operator: `${localUser().username}@${hostname()}`,
       prompts: prompts(io, { options, settle: () => renderer.settle() }),
       passphrase: () => askPassphrase('known', { options, io, of: 'state' }),
       log: (entry) => log.write({ code: 'remote', ...entry }),
