@@ -81,13 +81,14 @@ function authRefused(target: Target, auth: Authentication | undefined, cause: un
       .map((prompt) => `; nobody could answer "${prompt}"`)
       .join('') ?? '';
   const accepted = auth !== undefined && auth.accepted().length > 0 ? `; the server accepts: ${auth.accepted().join(', ')}` : '';
+  const next =
+    auth === undefined || auth.offered.length === 0
+      ? 'Name a private key as ssh.identityFile, or start an agent and add a key with ssh-add.'
+      : `Check the user, and that the public key is in ~${target.user}/.ssh/authorized_keys on the host.`;
   return remoteError(target.name, 'AUTH_REFUSED', {
     message: `${login} refused the login (${offered}${password}${asked}${accepted})`,
     cause,
     evidence: auth === undefined || auth.problems.length === 0 ? undefined : auth.problems.join('\n'),
-    hint:
-      auth === undefined || auth.offered.length === 0
-        ? 'Name a private key as ssh.identityFile, or start an agent and add a key with ssh-add.'
-        : `Check the user, and that the public key is in ~${target.user}/.ssh/authorized_keys on the host.`,
+    hint: `${next} FIDO keys (sk-*) and certificates cannot be used, not even from an agent.`,
   });
 }

@@ -5,7 +5,7 @@ import { isSlipwayError, messageOf, type SlipwayError } from '../base/errors.ts'
 import type { Asker } from './asker.ts';
 import { remoteError } from './errors.ts';
 import { keyType } from './known-hosts.ts';
-import { keyFileIdentity, parseKey, type Identity, type KeyFileContext } from './key-file.ts';
+import { keyFileIdentity, parseKey, type Identity } from './key-file.ts';
 import type { Target } from './target.ts';
 
 export interface Identities {
@@ -25,7 +25,7 @@ const usualFiles = ['id_ed25519', 'id_ecdsa', 'id_rsa'];
 
 export async function identities(target: Target, asker: Asker): Promise<Identities> {
   const certificates: string[] = [...(target.certificates ?? [])];
-  const agentKeys = await keysOfAgent(target, { asker, certificates });
+  const agentKeys = await keysOfAgent(target, asker);
   const explicit = target.identityFiles.length > 0;
   const paths = explicit ? target.identityFiles : usualFiles.map((name) => join(homedir(), '.ssh', name));
   const files: Identity[] = [];
@@ -86,7 +86,8 @@ function signFailure(target: Target, name: string, error: unknown): SlipwayError
   });
 }
 
-async function keysOfAgent(target: Target, { asker, certificates }: Pick<KeyFileContext, 'asker' | 'certificates'>): Promise<Identity[]> {
+/** ssh2 leaves out what it cannot parse, without a word: certificates and FIDO keys. */
+async function keysOfAgent(target: Target, asker: Asker): Promise<Identity[]> {
   const socket = target.agentSocket ?? process.env['SSH_AUTH_SOCK'];
   if (socket === undefined || socket === '' || socket === 'none') return [];
   const agent = ssh2.createAgent(socket);
@@ -98,7 +99,6 @@ async function keysOfAgent(target: Target, { asker, certificates }: Pick<KeyFile
     const blob = Buffer.isBuffer(key) ? key : key.getPublicSSH();
     const type = keyType(blob);
     const comment = 'comment' in key && key.comment ? ` (${key.comment})` : '';
-    if (type.includes('-cert-v01@')) certificates.push(`a certificate of the agent${comment}`);
     if (parseKey(blob) instanceof Error) return [];
     return [
       {

@@ -147,6 +147,7 @@ describe('a key file', () => {
     expect(error.message).toContain(path);
     expect(error.message).toContain('the server accepts: publickey');
     expect(error.hint).toContain('authorized_keys');
+    expect(error.hint).toContain('FIDO');
   });
 
   test('with an OpenSSH certificate is refused with a word about certificates when the server wants one', async () => {
@@ -209,6 +210,16 @@ describe('an agent', () => {
     await works(sshd.target({ agent: true, agentSocket: socket }));
     const error = await refusal(sshd.target({ identityFiles: [], agent: true, agentSocket: socket }));
     expect(error).toMatchObject({ code: 'AUTH_REFUSED' });
+  });
+
+  test('with a certificate that the server would take is refused, and the hint says that it cannot be used', async () => {
+    const [authority, path] = [join(sshd.directory, 'agent_ca'), join(sshd.directory, 'agent_certified')];
+    for (const key of [authority, path]) await generateKey(key, 'ed25519');
+    await exec('ssh-keygen', ['-q', '-s', authority, '-I', 'test', '-n', userInfo().username, `${path}.pub`]);
+    await appendFile(join(sshd.directory, 'authorized_keys'), `cert-authority ${await readFile(`${authority}.pub`, 'utf8')}`);
+    await add(path);
+    const error = await refusal(sshd.target({ identityFiles: [], agent: true, agentSocket: socket }));
+    expect(error).toMatchObject({ code: 'AUTH_REFUSED', hint: expect.stringContaining('certificates cannot be used') });
   });
 
   test('that does not answer is passed over', async () => {
