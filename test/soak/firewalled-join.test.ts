@@ -31,7 +31,8 @@ describe('a cluster behind firewalls that end in a rule against all, and admit s
   };
 
   beforeAll(async () => {
-    lab = await testLab('soak-firewalled', { hosts: 4, controlPlanes: 2 });
+    const env = { SLIPWAY_BACKUP_PASSPHRASE: 'correct horse battery staple' };
+    lab = await testLab('soak-firewalled', { hosts: 4, controlPlanes: 2, env });
     text = await readFile(join(lab.directory, 'cluster.yaml'), 'utf8');
     await Promise.all([lab.on('cp-1', IPTABLES), lab.on('w-1', `${NFTABLES}\n${DROP_IN}`)]);
   });

@@ -5,7 +5,7 @@ import writeFileAtomic from 'write-file-atomic';
 import { isSlipwayError, messageOf, SlipwayError } from '../../base/errors.ts';
 import { clusterAdmins } from '../../components/groups.ts';
 import { clientCertificate } from '../../components/kubernetes-client.ts';
-import { controlPlanes } from '../../components/topology.ts';
+import { API_PORT, controlPlanes } from '../../components/topology.ts';
 import { isIPv4, isIPv6, rangeOf } from '../../config/addresses.ts';
 import type { Cluster } from '../../config/cluster.ts';
 import { mergeKubeconfig, operatorKubeconfig, type KubeconfigServer } from '../../pki/kubeconfig.ts';
@@ -62,7 +62,7 @@ async function apiServers(cluster: Cluster): Promise<KubeconfigServer[]> {
     const resolved = targets[i]!.address;
     const server = isLoopback(resolved) ? (privateAddress ?? resolved) : resolved;
     const isCertified = [address.toLowerCase(), privateAddress].includes(server.toLowerCase());
-    return { name, url: `https://${isIPv6(server) ? `[${server}]` : server}:6443`, tlsName: isCertified ? undefined : 'kubernetes' };
+    return { name, url: `https://${isIPv6(server) ? `[${server}]` : server}:${API_PORT}`, tlsName: isCertified ? undefined : 'kubernetes' };
   });
 }
 
