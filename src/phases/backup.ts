@@ -14,10 +14,10 @@ export const backup: Phase<Context> = {
     plannedHosts(context).flatMap((host): Desired[] => {
       const [installation] = installOn(context, host, component);
       if (installation === undefined) return stateOf(context, host).files[TIMER_FILE] === undefined ? [] : [withdrawal(host)];
-      const { inputs } = installation;
+      const inputs = installation.inputs.filter((step) => !isLost(context, step));
       return [
         ...inputs,
-        ...leftovers(context, host, inputs),
+        ...leftovers(context, host, installation.inputs),
         {
           id: stepId(host.name, component.name, 'timer'),
           host: host.name,
@@ -29,6 +29,10 @@ export const backup: Phase<Context> = {
       ];
     }),
 };
+
+/** A restore goes on without files of the operator's machine: hosts keep what they have of them. */
+const isLost = ({ ownFiles }: Context, { action }: Desired): boolean =>
+  action.kind === 'file' && 'ref' in action.content && ownFiles?.has(action.content.ref) === false;
 
 /** Access keys of buckets that the cluster file does not name any more have nothing to do on a host. */
 function leftovers(context: Context, host: Host, inputs: readonly Desired[]): Desired[] {

@@ -2,7 +2,7 @@ import { SlipwayError } from '../base/errors.ts';
 import { quote, sh, type Shell } from '../base/quote.ts';
 import { size } from '../base/words.ts';
 import { API_ENDPOINT_UNIT } from '../components/api-endpoint.ts';
-import { STATE_COPIES } from '../components/backup.ts';
+import { backup, STATE_COPIES } from '../components/backup.ts';
 import { DATA, etcd, LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { components } from '../components/index.ts';
 import { node } from '../components/node.ts';
@@ -148,7 +148,7 @@ sync ${RESTORED_FROM}`,
 /** The keys, certificates and authorities that the other daemons of a host have: those of the backup may be from before a rotation. */
 function keysOn(context: Context, host: Host): Desired[] {
   const { files } = stateOf(context, host);
-  const keys = installOn(context, host, ...components.filter((component) => component !== etcd && component !== node))
+  const keys = installOn(context, host, ...components.filter((component) => ![etcd, node, backup].includes(component)))
     .flatMap(({ inputs }) => inputs)
     .filter(({ action }) => action.kind === 'file' && 'ref' in action.content && files[action.path] !== undefined);
   const forget: Desired = {

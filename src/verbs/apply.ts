@@ -5,7 +5,7 @@ import { applying, proposalOf, type ChangingOptions, type PlanningOptions, type 
 import { carryOut, type Proposal } from './run.ts';
 import { refuseForeignPlan, refuseOtherPlan, type SavedPlan } from './saved-plan.ts';
 
-export interface ApplyOptions extends ChangingOptions {
+export interface ApplyOptions extends ChangingOptions, Pick<Wanted, 'restoring'> {
   /** The only plan that may be carried out. */
   saved?: SavedPlan | undefined;
   /** The id of another cluster whose hosts may be changed, too. */

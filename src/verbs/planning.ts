@@ -12,7 +12,7 @@ import { artefactsToFetch } from '../phases/fetch-artifacts.ts';
 import { namedCertificates } from './certificates.ts';
 import { checkFlags, fetchAndCheckFlags, uncheckedWarning, type Unchecked } from './check-flags.ts';
 import { compareLock } from './guards/lock.ts';
-import { readBackupFiles } from './open/backup-files.ts';
+import { backupFilesIfThere, readBackupFiles } from './open/backup-files.ts';
 import type { OpenCluster, Whom } from './open/cluster.ts';
 import { readManifests } from './open/manifests.ts';
 import { claimOwnFiles } from './own-files.ts';
@@ -46,6 +46,8 @@ export interface Planning extends Pick<VerbPipeline, 'playbook' | 'by' | 'gather
 export interface Wanted extends PlanningOptions, Pick<Context, 'upgrading' | 'rotating'> {
   /** The verb leaves versions alone: every host has what it runs, whatever the cluster file says. */
   keepsVersions?: boolean;
+  /** etcd gets data of another time: today's manifests say nothing of what belongs there, and files of this machine may be lost. */
+  restoring?: boolean;
   playbook?: VerbPipeline['playbook'];
   whom?: Whom;
   /** Who is read instead, where what those of `whom` say shows that they are not enough. */
@@ -86,6 +88,7 @@ export function planning(
     acceptOutage,
     upgrading,
     keepsVersions = false,
+    restoring = false,
     renewing,
     rotating,
   }: Wanted,
@@ -118,8 +121,8 @@ export function planning(
         for (const one of unchecked.filter(({ missing }) => !(upgrading && missing)))
           emit({ code: 'warning', ...uncheckedWarning(one, 'apply fetches it and checks them before it changes a host') });
       }
-      manifests ??= await readManifests(open);
-      ownFiles ??= await readBackupFiles(open);
+      if (!restoring) manifests ??= await readManifests(open);
+      ownFiles ??= await (restoring ? backupFilesIfThere(open) : readBackupFiles(open));
       const first = await read(whom);
       const more = wider?.(first.context);
       const gathered = more ? await read(more) : first;

@@ -157,7 +157,7 @@ async function refuseDroppedKey({ state, runner }: OpenCluster, { host, path }: 
 export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: { snapshot: Snapshot; confirm: Confirm }): Promise<Finish> {
   const { size, sha256 } = snapshot;
   const playbook = restoreFromBackup({ size, sha256, run: open.lock.run });
-  const pipeline = applying(open, { confirm, playbook, whom: { strangers: { restoring: snapshot.withKeys } } });
+  const pipeline = applying(open, { confirm, playbook, restoring: true, whom: { strangers: { restoring: snapshot.withKeys } } });
   const finish = await runPipeline({
     ...pipeline,
     operator: (gathered) => {
@@ -169,7 +169,7 @@ export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: 
   });
   if (finish.kind === 'declined') return conclude(open, finish);
   // Somebody has agreed to all of it.
-  const applied = await apply(open, { confirm: async () => true });
+  const applied = await apply(open, { confirm: async () => true, restoring: true });
   for (const { name } of etcdMembers(open.cluster))
     await (await open.runner(name)).run(`echo end >>${RESTORED_FROM} && sync ${RESTORED_FROM}`);
   return applied;

@@ -71,6 +71,9 @@ async function fromSnapshot(session: CommandSession, { snapshot, call }: { snaps
   return ending(session, { finish, options: call.options, io: call.io }, (took) =>
     done(took, [
       `${name} is as it was at ${snapshot.taken}, and works.`,
+      ...(session.cluster.addons.manifests.length > 0
+        ? ['So is what spec.addons.manifests names: slipway apply brings it up to date, and deletes what has left these files since.']
+        : []),
       'Data that etcd had there before are kept, in /var/lib/etcd/before-restore-*: slipway restore --discard deletes them.',
     ]),
   );

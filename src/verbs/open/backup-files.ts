@@ -1,7 +1,8 @@
 import { readFile } from 'node:fs/promises';
-import { messageOf, SlipwayError, type Where } from '../../base/errors.ts';
+import { isSlipwayError, messageOf, SlipwayError, type Where } from '../../base/errors.ts';
 import { hide } from '../../base/secrets.ts';
 import type { LoadedCluster } from '../../config/parse.ts';
+import type { OpenCluster } from './cluster.ts';
 
 /**
  * What the hosts get of this machine's files for their scheduled backups, by reference. Asks no host. Throws BACKUP_FILE_UNREADABLE and
@@ -17,6 +18,19 @@ export async function readBackupFiles({ cluster, locate }: Pick<LoadedCluster, '
     if (caFile !== undefined) files.set(`file:${caFile}`, await read(caFile, at('caFile')));
   }
   return files;
+}
+
+/** The same, or none of them and a warning: the next backups are no reason not to restore this one. */
+export async function backupFilesIfThere(open: Pick<OpenCluster, 'cluster' | 'locate' | 'emit'>): Promise<Map<string, Buffer>> {
+  return readBackupFiles(open).catch((error: unknown) => {
+    if (!isSlipwayError(error) || error.code !== 'BACKUP_FILE_UNREADABLE') throw error;
+    open.emit({
+      code: 'warning',
+      message: error.message,
+      hint: 'hosts that have no access key yet write no backups to a bucket: put the file there, then slipway apply',
+    });
+    return new Map<string, Buffer>();
+  });
 }
 
 async function read(path: string, where: Where): Promise<Buffer> {
