@@ -7,7 +7,8 @@ import type { Artefact, LockedArtefact } from '../../../src/artifacts/types.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { artefactsToFetch } from '../../../src/phases/fetch-artifacts.ts';
 import { checkBundle } from '../../../src/verbs/guards/bundle.ts';
-import { bundleOf } from '../../../src/verbs/open/store.ts';
+import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
+import { bundleOf, storeFor } from '../../../src/verbs/open/store.ts';
 import { contextOf } from '../../unit/phases/context.ts';
 import { scratch, textSource } from './fixture.ts';
 
@@ -37,12 +38,17 @@ const isPackagesOf =
 async function check(lock: readonly LockedArtefact[], change: (context: Context) => Context = (context) => context): Promise<string> {
   const lockPath = join(directory, 'cluster.lock');
   await writeLock(lockPath, { version: 1, artifacts: lock });
-  const bundle = bundleOf(
-    { artifacts: { source: { bundle: join(directory, 'prod.bundle') }, overrides: {} } },
-    { clusterFile: join(directory, 'cluster.yaml'), env: { XDG_CACHE_HOME: directory } },
-  )!;
+  const cluster = { artifacts: { source: { bundle: join(directory, 'prod.bundle') }, overrides: {} } };
+  const place = { clusterFile: join(directory, 'cluster.yaml'), env: { XDG_CACHE_HOME: directory } };
+  const [bundle, store] = [bundleOf(cluster, place)!, storeFor(cluster, place)];
   const context = change({ ...contextOf(), packages: await bundle.packages() });
-  const open = { bundle, emit: () => undefined, stop: new AbortController().signal } as unknown as Parameters<typeof checkBundle>[1];
+  const open = {
+    bundle,
+    store,
+    file: place.clusterFile,
+    emit: () => undefined,
+    stop: new AbortController().signal,
+  } as unknown as OpenCluster;
   return checkBundle(context, open).then(
     () => 'accepted',
     (error: { code: string; message: string }) => `${error.code}: ${error.message.replaceAll(directory, '.')}`,
@@ -71,6 +77,18 @@ describe('a bundle', () => {
 
   test('may have packages of systems that no host has and the lock does not know', async () => {
     expect(await check(made.filter((entry) => !isPackagesOf('debian-13')(entry)))).toBe('accepted');
+  });
+
+  test('need not have what is locked and in the cache, such as the version before', async () => {
+    const older = contextOf('  kubernetes: { version: 1.36.3 }');
+    const before = artefactsToFetch(older).filter(({ name, version }) => !made.some((one) => one.name === name && one.version === version));
+    const into = (cache: string): Promise<LockedArtefact[]> =>
+      createStore({ cacheDirectory: join(directory, cache), source: textSource({}) }).resolve(before);
+    const lock = [...made, ...(await into('office'))];
+    expect(await check(lock, () => older)).toMatch(/^ARTIFACT_NOT_IN_BUNDLE/);
+    await into('slipway');
+    expect(await check(lock, () => older)).toBe('accepted');
+    expect(await check(made, () => older)).toMatch(/^ARTIFACT_NOT_IN_BUNDLE/);
   });
 
   test('is not asked about where hosts have everything', async () => {
