@@ -90,7 +90,7 @@ export const everyApiEndpoint: Phase<Context> = {
  * `changed`: the hosts that come or go.
  */
 export function endpointLists(context: Context, { hosts, changed }: { hosts: readonly Host[]; changed: readonly Host[] }): Desired[] {
-  const limited = { ...context, limit: hosts.map(({ name }) => name) };
+  const limited = { ...context, limit: hosts.map(({ name }) => name), keepsCertificates: true };
   const lists = install(limited, component).map((installation) => ({
     ...installation,
     inputs: installation.inputs.filter(isList).map(onItsOwn),
@@ -99,7 +99,7 @@ export function endpointLists(context: Context, { hosts, changed }: { hosts: rea
   return [
     ...(changed.some(isEtcdMember) ? memberLists(limited).map(onItsOwn) : []),
     ...lists.flatMap(withReload(context)),
-    ...(leasesInEtcd(context.cluster) ? storeLists(limited) : []),
+    ...(changed.some(isEtcdMember) && leasesInEtcd(context.cluster) ? storeLists(limited) : []),
   ];
 }
 

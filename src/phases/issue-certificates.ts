@@ -147,7 +147,8 @@ export function certificateState(
     renewBeforeDays: signedElsewhere(context, spec.authority) && !isAnswered ? 0 : RENEW_BEFORE_DAYS,
   });
   const generation = issued?.generation ?? 0;
-  if (status !== 'current') return { current: false, generation: generation + 1, reason: status.issue };
+  const next = context.keepsCertificates ? generation : generation + 1;
+  if (status !== 'current') return { current: false, generation: next, reason: status.issue };
   const asked = context.renewing?.has(key)
     ? 'asked for'
     : goesOn(context, [spec.authority], ['use'])
@@ -155,9 +156,7 @@ export function certificateState(
       : isAnswered
         ? 'signed anew'
         : undefined;
-  return asked === undefined
-    ? { current: true, generation, reason: undefined }
-    : { current: false, generation: generation + 1, reason: asked };
+  return asked === undefined ? { current: true, generation, reason: undefined } : { current: false, generation: next, reason: asked };
 }
 
 /** Who signs with this plan. */

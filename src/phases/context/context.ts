@@ -31,6 +31,8 @@ export interface Context {
   upgrading?: (Pick<DrainOptions, 'force' | 'timeout'> & { back?: boolean; keep?: number }) | undefined;
   /** Certificates that somebody wants anew, however long they last; keyed as in the inventory. */
   renewing?: ReadonlySet<string> | undefined;
+  /** The steps that are planned bring no certificates: units count those that were issued, due or not. */
+  keepsCertificates?: boolean | undefined;
   /** What goes one stage further in its rotation with this plan. */
   rotating?: ReadonlySet<Rotatable> | undefined;
   /** By host name, as `states`. With a limit not of every host. */

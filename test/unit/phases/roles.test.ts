@@ -124,6 +124,25 @@ test('flanneld with its leases in etcd is told of a host with etcd alone that go
   expect(steps.map(({ id }) => id)).toContain('cp-1/flanneld/unit');
 });
 
+describe('flanneld with its leases in etcd', () => {
+  const unitOf = (playbook: typeof apply, context: Context): Step | undefined =>
+    stepsOf(playbook, context).find(({ id }) => id === 'cp-1/flanneld/unit');
+  const late = (context: Context): Context => ({ ...context, now: context.now + 300 * 86_400_000 });
+
+  test('is not taken for started with a certificate that only the next apply brings', () => {
+    const context = through(changing(laidOut('cw e e', STORE), laidOut('cw e e', STORE)), 'w-2');
+    expect(unitOf(removal, late(context))!.action).toEqual(unitOf(removal, context)!.action);
+  });
+
+  test('is left alone when a worker joins', () => {
+    const context = through(
+      changing(laidOut('ce w -', STORE), laidOut('ce w w', `${STORE}\n  components: { flanneld: { args: { v: 2 } } }`)),
+      'w-2',
+    );
+    expect(unitOf(join, context)).toBeUndefined();
+  });
+});
+
 test.each([
   ['ce ce w', ['cp-1', 'w-1'], 'the API is away for some seconds'],
   ['ce e e', ['cp-1', 'w-1'], 'the API is away for some seconds'],
