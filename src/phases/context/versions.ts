@@ -3,8 +3,9 @@ import { componentVersions, filesOf, kubernetesVersions, type ComponentVersions 
 import type { Architecture, Artefact } from '../../artifacts/types.ts';
 import { once } from '../../base/once.ts';
 import { artefactsOf } from '../../components/declare.ts';
-import { controlPlanes } from '../../components/topology.ts';
+import { controlPlanes, etcdMembers, isEtcdMember } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
+import { hasData } from '../../view/members.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { runningOn, versionsOf } from '../../view/running.ts';
 import type { Observed } from '../../view/observed.ts';
@@ -54,7 +55,7 @@ export function keepingVersions(context: Context): Context {
   const hostVersions = eachHost(observed, (host): ComponentVersions => {
     const runs = runningOn(observed, host.name).versions;
     const server = inCatalogue(runs['kube-apiserver'] ?? all, versions);
-    const etcd = runs.etcd ?? etcdFor(observed, host, server.etcd);
+    const etcd = etcdFor(observed, host, runs.etcd ?? server.etcd);
     // Services of the cluster are the same everywhere.
     const { coredns, metricsServer } = versions;
     return { ...inCatalogue(runs.kubelet ?? all, versions), kubernetes: server.kubernetes, etcd, coredns, metricsServer };
@@ -65,13 +66,23 @@ export function keepingVersions(context: Context): Context {
 const eachHost = ({ cluster }: Observed, versions: (host: Host) => ComponentVersions): HostVersions =>
   Object.fromEntries(cluster.hosts.map((host) => [host.name, versions(host)]));
 
-const oldestEtcd = once((observed: Observed) => oldest(observed, 'etcd'));
+/** Of the members: other control planes have an etcd too, for its etcdctl, and it says nothing of the data. */
+const oldestEtcd = once(
+  (observed: Observed): string | undefined =>
+    etcdMembers(observed.cluster)
+      .filter((host) => hasData(observed, host))
+      .flatMap(({ name }) => runningOn(observed, name).versions.etcd ?? [])
+      .toSorted(semver.compare)[0],
+);
 
-/** No older one than a member has already; than the oldest, where the host has none. */
-function etcdFor(observed: Observed, { name }: Host, wanted: string): string {
-  const has = runningOn(observed, name).versions.etcd ?? oldestEtcd(observed);
-  return has !== undefined && semver.gt(has, wanted) ? has : wanted;
+/** No older one than the host has already; nor than the oldest member, where it is to be one or has none. */
+function etcdFor(observed: Observed, host: Host, wanted: string): string {
+  const own = runningOn(observed, host.name).versions.etcd;
+  return noOlderThan(noOlderThan(wanted, own), isEtcdMember(host) || own === undefined ? oldestEtcd(observed) : undefined);
 }
+
+const noOlderThan = (wanted: string, least: string | undefined): string =>
+  least !== undefined && semver.gt(least, wanted) ? least : wanted;
 
 /** What the catalogue does not know is nobody's wish: see refuseUnknownVersions. */
 const inCatalogue = (version: string, otherwise: ComponentVersions): ComponentVersions =>

@@ -6,6 +6,7 @@ import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { keepingVersions, wantedVersions } from '../../../src/phases/context/versions.ts';
 import { driftOf } from '../../../src/verbs/drift.ts';
+import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
 import { contextOf } from './context.ts';
 import { going, stoppedHalfway } from './going.ts';
@@ -59,4 +60,22 @@ test('etcd is never taken back behind its data', () => {
   const has = (etcd: string): Context['states'] => ({ 'cp-1': { ...emptyState, probes: { [RUNNING_PROBE.name]: `runs etcd ${etcd}` } } });
   expect(wantedVersions({ ...context, states: has('3.7.4') })['cp-1']!.etcd).toBe('3.7.4');
   expect(wantedVersions({ ...context, states: has('3.6.0') })['cp-1']!.etcd).toBe(context.versions.etcd);
+});
+
+test.each(['w-2', 'cp-1'])('%s gets the etcd of the members when it becomes one, whatever a control plane has for its etcdctl', (name) => {
+  const context = contextOf('  kubernetes: { version: 1.36.3 }', (cluster) => ({
+    ...cluster,
+    hosts: cluster.hosts.map((host): Host => {
+      const isMember = host.name === 'w-1' || host.name === name;
+      return { ...host, roles: [host.name === 'cp-1' ? 'control-plane' : 'worker', ...(isMember ? (['etcd'] as const) : [])] };
+    }),
+  }));
+  const states = {
+    'cp-1': { ...emptyState, probes: { [RUNNING_PROBE.name]: 'runs etcd 3.6.8' } },
+    'w-1': { ...emptyState, probes: { [RUNNING_PROBE.name]: 'runs etcd 3.7.4', [MEMBERS_PROBE.name]: 'data' } },
+  };
+  for (const versions of [wantedVersions({ ...context, states }), keepingVersions({ ...context, states }).hostVersions!]) {
+    expect(versions[name]!.etcd).toBe('3.7.4');
+    if (name !== 'cp-1') expect(versions['cp-1']!.etcd).toBe('3.6.8');
+  }
 });
