@@ -1,4 +1,5 @@
 import { join as playbook } from '../../playbooks/join.ts';
+import { isSlipwayError, SlipwayError } from '../base/errors.ts';
 import { controlPlanes, isEtcdMember, isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { addHost, type HostInput } from '../config/edit.ts';
@@ -25,7 +26,16 @@ export async function join(open: OpenCluster, { text, ...options }: JoinOptions)
     whom: { reach },
     wider: (context) => (reach.beside === 'observer' && isFromElsewhere(context) ? { reach: { beside: 'all' } } : undefined),
   });
-  return carryOut(open, text === undefined ? pipeline : noting(pipeline, open.file, text), { pays: true });
+  if (text === undefined) return carryOut(open, pipeline, { pays: true });
+  return carryOut(open, noting(pipeline, open.file, text), { pays: true }).catch((error: unknown) => {
+    if (!isSlipwayError(error) || error.code !== 'CERTIFICATES_UNSIGNED') throw error;
+    // Requests are made for the hosts of the file, and this one gets there only when it has joined.
+    throw new SlipwayError(error.message, {
+      code: 'CERTIFICATES_UNSIGNED',
+      category: 'refused',
+      hint: `write ${open.limit![0]} to the cluster file first, with its address and roles; ${error.hint}`,
+    });
+  });
 }
 
 /** Control planes and members of etcd concern all hosts; of workers only one other host needs to know. */

@@ -11,5 +11,12 @@ export function refuseUnsigned(steps: readonly Step[], context: Context): void {
     const host = context.cluster.hosts.find((each) => each.name === name)!;
     return certificates.flatMap((spec) => (lacksSignature(context, host, spec) ? [`${name}/${spec.name}`] : []));
   });
-  if (lacking.length > 0) throw unsigned(lacking);
+  if (lacking.length > 0) throw unsigned(lacking, context.renewing ? asNamed(lacking, context) : []);
+}
+
+/** NAME stands for HOST/NAME of all hosts: only where all are lacking, because asking anew drops what was signed. */
+function asNamed(lacking: readonly string[], { inventory }: Context): string[] {
+  const nameOf = (key: string): string => key.slice(key.indexOf('/') + 1);
+  const others = new Set(Object.keys(inventory.certificates).flatMap((key) => (lacking.includes(key) ? [] : [nameOf(key)])));
+  return [...new Set(lacking.map((key) => (others.has(nameOf(key)) ? key : nameOf(key))))];
 }

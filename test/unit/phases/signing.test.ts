@@ -4,9 +4,11 @@ import { makePlan } from '../../../src/engine/plan.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { certificatesOf, wantsSignature } from '../../../src/phases/issue-certificates.ts';
-import { specDigest } from '../../../src/pki/status.ts';
+import { specDigest, unsigned } from '../../../src/pki/status.ts';
 import type { Inventory, Requested } from '../../../src/pki/types.ts';
 import { refuseUnsigned } from '../../../src/verbs/guards/unsigned.ts';
+import { join } from '../../../src/verbs/join.ts';
+import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { contextOf } from './context.ts';
 import { digest, installed } from './installed.ts';
 
@@ -64,6 +66,23 @@ describe('an authority that signs elsewhere', () => {
         message: '2 certificates must be signed where the authority has its key: cp-1/etcd-server, cp-1/etcd-peer',
       }),
     );
+  });
+
+  test('names what to ask it for where certificates are renewed before their time', () => {
+    const context = elsewhere({ renewing: new Set(Object.keys(whole.inventory.certificates)) });
+    expect(() => planned(context)).toThrow(
+      expect.objectContaining({ hint: expect.stringContaining('slipway certs requests etcd-server etcd-peer writes') }),
+    );
+  });
+
+  test('cannot be asked for a host that joins before that is in the cluster file, and says so', async () => {
+    const refusing = { cluster: whole.cluster, limit: ['w-2'], emit: () => {}, gather: () => Promise.reject(unsigned(['w-2/kubelet'])) };
+    const joining = (text?: string): Promise<unknown> => join(refusing as unknown as OpenCluster, { text, confirm: async () => true });
+    await expect(joining('with w-2')).rejects.toMatchObject({
+      code: 'CERTIFICATES_UNSIGNED',
+      hint: expect.stringMatching(/^write w-2 to the cluster file first.*slipway certs requests/),
+    });
+    await expect(joining()).rejects.toMatchObject({ hint: expect.stringMatching(/^slipway certs requests/) });
   });
 
   test('has what came back signed given to its host once', () => {
