@@ -9,7 +9,7 @@ import type { Host } from '../config/cluster.ts';
 import { stateOf, type Context } from '../phases/context/context.ts';
 import { ownIdentity } from '../phases/context/identity.ts';
 import { hasData, refuseSplitEtcd } from '../view/members.ts';
-import { versionsOf } from '../view/running.ts';
+import { runningOn, versionsOf } from '../view/running.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { keptByOperator } from './state-copies.ts';
 
@@ -38,7 +38,7 @@ export async function backup(open: OpenCluster, { output, lock }: BackupOptions)
     id: ownIdentity(context).id!,
     taken: new Date(context.now).toISOString(),
     kubernetes: versionsOf(context, 'kube-apiserver')[0]?.version ?? versions.kubernetes,
-    etcd: versions.etcd,
+    etcd: runningOn(context, member.name).versions.etcd ?? versions.etcd,
     proof: snapshot.proof,
   };
   const members = [...kept, snapshot.member];

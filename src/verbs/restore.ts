@@ -92,12 +92,14 @@ export interface Snapshot extends Pick<SnapshotToRestore, 'size' | 'sha256'> {
   taken: string;
   /** The state directory is that of its time, which may be before a rotation. */
   withKeys: boolean;
+  /** The version that has written it, where that may be newer than the hosts'. */
+  etcd?: string | undefined;
   read(): AsyncIterable<Uint8Array>;
 }
 
 export function snapshotIn({ manifest, snapshot }: Backup): Snapshot {
   const { size, sha256 } = manifest.files.find(({ name }) => name === SNAPSHOT)!;
-  return { size, sha256, taken: manifest.taken, withKeys: true, read: snapshot };
+  return { size, sha256, taken: manifest.taken, withKeys: true, etcd: semver.valid(manifest.etcd) ?? undefined, read: snapshot };
 }
 
 /**
@@ -157,7 +159,8 @@ async function refuseDroppedKey({ state, runner }: OpenCluster, { host, path }: 
 export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: { snapshot: Snapshot; confirm: Confirm }): Promise<Finish> {
   const { size, sha256 } = snapshot;
   const playbook = restoreFromBackup({ size, sha256, run: open.lock.run });
-  const pipeline = applying(open, { confirm, playbook, restoring: true, whom: { strangers: { restoring: snapshot.withKeys } } });
+  const whom = { strangers: { restoring: snapshot.withKeys }, restoredEtcd: snapshot.etcd };
+  const pipeline = applying(open, { confirm, playbook, restoring: true, whom });
   const finish = await runPipeline({
     ...pipeline,
     operator: (gathered) => {

@@ -31,12 +31,11 @@ import { IDENTITY_PROBE } from '../../view/kubelet-identity.ts';
 import { MEMBERS_PROBE, membersFrom } from '../../view/members.ts';
 import { NODES_PROBE, nodesFrom } from '../../view/nodes.ts';
 import { OURS_PROBE } from '../reset/scripts.ts';
-import type { Observed } from '../../view/observed.ts';
 import { RUNNING_PROBE } from '../../view/running.ts';
 import { UPGRADES_PROBE } from '../../view/upgrades.ts';
 import { IMAGES_PROBE } from '../runtime.ts';
 import { normalise } from './normalise.ts';
-import { artefactsInPlay, wantedVersions } from './versions.ts';
+import { artefactsInPlay, noOlderThan, wantedVersions, type Versions } from './versions.ts';
 import type { Render } from './templates.ts';
 
 export interface GatherOptions {
@@ -50,6 +49,8 @@ export interface GatherOptions {
    * that cannot be reached, as if the limit were without them.
    */
   without?: 'telling' | 'skipping' | undefined;
+  /** The version of etcd whose data the hosts are to get: they get no older one. */
+  restoredEtcd?: string | undefined;
   runner(host: Host): Promise<Runner>;
   store: Store;
   /** As Context.packages. */
@@ -111,8 +112,9 @@ export async function gather(options: GatherOptions): Promise<Gathered<Context>>
   const planned = unread.size === 0 ? limit : all.map(([name]) => name).filter((name) => limit?.includes(name) ?? true);
   const facts = byFinalName((reading) => reading.facts);
   const states = byFinalName((reading) => reading.state);
-  const found = { cluster: normalised.cluster, states };
-  const versions = componentVersions(cluster.kubernetes.version);
+  const listed = componentVersions(cluster.kubernetes.version);
+  const versions = { ...listed, etcd: noOlderThan(listed.etcd, options.restoredEtcd) };
+  const found = { cluster: normalised.cluster, states, versions };
   const context: Context = {
     cluster: normalised.cluster,
     ...(planned === undefined
@@ -125,7 +127,7 @@ export async function gather(options: GatherOptions): Promise<Gathered<Context>>
     unadmitted: normalised.unadmitted,
     states,
     versions,
-    hostVersions: wantedVersions({ ...found, versions }),
+    hostVersions: wantedVersions(found),
     lock: { version: 1, artifacts: await knownArtefacts(found, facts, store) },
     ...(options.packages ? { packages: options.packages } : {}),
     inventory: state.inventory(),
@@ -341,7 +343,7 @@ export async function clusterId(state: State): Promise<string | undefined> {
   return state.inventory().secrets['cluster-id'] && (await state.secretBytes('cluster-id')).toString().trim();
 }
 
-async function knownArtefacts(found: Observed, facts: Readonly<Record<string, Facts>>, store: Store): Promise<LockedArtefact[]> {
+async function knownArtefacts(found: Versions, facts: Readonly<Record<string, Facts>>, store: Store): Promise<LockedArtefact[]> {
   const architectures = [...new Set(Object.values(facts).map(({ arch }) => arch))].filter(
     (arch): arch is Architecture => arch === 'amd64' || arch === 'arm64',
   );

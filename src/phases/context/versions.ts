@@ -11,7 +11,7 @@ import { runningOn, versionsOf } from '../../view/running.ts';
 import type { Observed } from '../../view/observed.ts';
 import type { Context } from './context.ts';
 
-type Versions = Pick<Context, 'versions'> & Observed;
+export type Versions = Pick<Context, 'versions'> & Observed;
 type HostVersions = NonNullable<Context['hostVersions']>;
 
 /** The oldest version of a daemon that runs anywhere; undefined: none does. */
@@ -81,7 +81,7 @@ function etcdFor(observed: Observed, host: Host, wanted: string): string {
   return noOlderThan(noOlderThan(wanted, own), isEtcdMember(host) || own === undefined ? oldestEtcd(observed) : undefined);
 }
 
-const noOlderThan = (wanted: string, least: string | undefined): string =>
+export const noOlderThan = (wanted: string, least: string | undefined): string =>
   least !== undefined && semver.gt(least, wanted) ? least : wanted;
 
 /** What the catalogue does not know is nobody's wish: see refuseUnknownVersions. */
@@ -89,13 +89,14 @@ const inCatalogue = (version: string, otherwise: ComponentVersions): ComponentVe
   kubernetesVersions.includes(version) ? componentVersions(version) : otherwise;
 
 /** Everything that hosts of a cluster may have while it goes from one version to another; each once. */
-export function artefactsInPlay(observed: Observed, architectures: readonly Architecture[]): Artefact[] {
+export function artefactsInPlay({ versions: wanted, ...observed }: Versions, architectures: readonly Architecture[]): Artefact[] {
   const { cluster } = observed;
   const running = (['kube-apiserver', 'kubelet'] as const).flatMap((daemon) => versionsOf(observed, daemon).map(({ version }) => version));
   const versions = new Set([cluster.kubernetes.version, ...running.filter((version) => kubernetesVersions.includes(version))]);
+  const etcds = [wanted.etcd, ...versionsOf(observed, 'etcd').map(({ version }) => version)];
   const all = architectures.flatMap((arch) => [
     ...[...versions].flatMap((version) => artefactsOf({ ...cluster, kubernetes: { ...cluster.kubernetes, version } }, arch)),
-    ...versionsOf(observed, 'etcd').map(({ version }) => ({ name: 'etcd', version, arch, files: filesOf('etcd') })),
+    ...etcds.map((version) => ({ name: 'etcd', version, arch, files: filesOf('etcd') })),
   ]);
   return [...new Map(all.map((artefact) => [`${artefact.name} ${artefact.version} ${artefact.arch}`, artefact])).values()];
 }

@@ -48,7 +48,7 @@ export interface OpenCluster extends Pick<LoadedCluster, 'cluster' | 'locate'> {
 }
 
 /** Whom a verb reads besides the hosts of its limit, and whom it goes on without. */
-export interface Whom extends Pick<GatherOptions, 'reach' | 'without'> {
+export interface Whom extends Pick<GatherOptions, 'reach' | 'without' | 'restoredEtcd'> {
   /** Which hosts of another cluster pass nevertheless. */
   strangers?: Pick<IdentityOptions, 'accepted' | 'undoing' | 'restoring'>;
 }
@@ -108,11 +108,11 @@ export async function openCluster({
   return {
     ...{ cluster, locate, file, limit, skipCheck, store, bundle, state, emit, stop, runner, stats, start },
     lock: { run, operator, verb: `slipway ${verb}`, since: new Date().toISOString() },
-    gather: async ({ reach, without, strangers } = {}) => {
+    gather: async ({ reach, without, restoredEtcd, strangers } = {}) => {
       const { needed, useful, observers } = hostsToRead(cluster, limit, reach);
       emit({ code: 'run.started', verb, run, cluster: cluster.name, hosts: [...needed, ...useful, ...observers].map(({ name }) => name) });
       const gathered = await gather({
-        ...{ cluster, limit, reach, without, store, state, render, emit },
+        ...{ cluster, limit, reach, without, restoredEtcd, store, state, render, emit },
         runner: (host: Host) => runner(host.name),
         packages: await bundle?.packages(),
         now: Date.now(),
