@@ -1,5 +1,5 @@
 import { askerFor } from './asker.ts';
-import { createHops, type Hops } from './hops.ts';
+import type { Hops } from './hops.ts';
 import { createLinkRunner, type RemoteLogEntry } from './link-runner.ts';
 import type { Runner } from './runner.ts';
 import type { Prompts, Target } from './target.ts';
@@ -18,18 +18,8 @@ export interface ConnectOptions {
 /**
  * Connects to a host: verifies its key, logs in, and makes sure that scripts can become root, so that everything that can be refused
  * is refused before anything is changed. Rejects with REMOTE_UNREACHABLE, HOST_KEY_*, AUTH_*, KEY_*, SUDO_*, LOGIN_SHELL_REFUSED, ABORTED.
+ * Jump hosts are shared with others: closing the runner leaves them open.
  */
-export async function connect(target: Target, options: ConnectOptions = {}): Promise<Runner> {
-  const hops = createHops();
-  const closeHops = (): Promise<void> => hops.close();
-  const { runner } = await connectThrough(target, hops, options).catch(async (error: unknown) => {
-    await closeHops();
-    throw error;
-  });
-  return { ...runner, close: () => runner.close().then(closeHops) };
-}
-
-/** The same over jump hosts that are shared with others; closing the runner leaves them open. */
 export async function connectThrough(target: Target, hops: Hops, options: ConnectOptions): Promise<{ runner: Runner; link: Link }> {
   const asker = askerFor(options.prompts);
   const dialOptions = {

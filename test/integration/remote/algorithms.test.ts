@@ -1,9 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, expect, test } from '@jest/globals';
-import { connect } from '../../../src/remote/connect.ts';
 import { resolveTarget } from '../../../src/remote/ssh-config.ts';
 import type { Target } from '../../../src/remote/target.ts';
+import { connect } from '../../helpers/connect.ts';
 import { startSshd, type Sshd } from '../../helpers/sshd.ts';
 
 let sshd: Sshd;

@@ -1,9 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { isSlipwayError } from '../../../src/base/errors.ts';
-import { connect } from '../../../src/remote/connect.ts';
 import { createFleet, type Fleet } from '../../../src/remote/fleet.ts';
 import type { Runner } from '../../../src/remote/runner.ts';
 import type { Target } from '../../../src/remote/target.ts';
+import { connect } from '../../helpers/connect.ts';
 import { freePort, startSshd, type Sshd } from '../../helpers/sshd.ts';
 import { startSshServer, type SshServer, type SshServerOptions } from '../../helpers/ssh-server.ts';
 import { startTcpProxy, type TcpProxy } from '../../helpers/tcp-proxy.ts';

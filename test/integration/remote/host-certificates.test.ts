@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { isSlipwayError, type SlipwayError } from '../../../src/base/errors.ts';
-import { connect } from '../../../src/remote/connect.ts';
 import type { Target } from '../../../src/remote/target.ts';
+import { connect } from '../../helpers/connect.ts';
 import { generateKey, startSshd, type Sshd } from '../../helpers/sshd.ts';
 
 const exec = promisify(execFile);

@@ -5,8 +5,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { isSlipwayError, type SlipwayError } from '../../../src/base/errors.ts';
-import { connect, type ConnectOptions } from '../../../src/remote/connect.ts';
+import type { ConnectOptions } from '../../../src/remote/connect.ts';
 import type { HostKeyQuestion, Prompts, Target } from '../../../src/remote/target.ts';
+import { connect } from '../../helpers/connect.ts';
 import { startSshServer, type SshServer } from '../../helpers/ssh-server.ts';
 
 let server: SshServer;

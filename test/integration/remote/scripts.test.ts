@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { connect } from '../../../src/remote/connect.ts';
 import { outputLimit } from '../../../src/remote/output.ts';
 import type { Runner } from '../../../src/remote/runner.ts';
+import { connect } from '../../helpers/connect.ts';
 import { startSshd, type Sshd } from '../../helpers/sshd.ts';
 
 let sshd: Sshd;

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { isSlipwayError, type SlipwayError } from '../../../src/base/errors.ts';
-import { connect, type ConnectOptions, type RemoteLogEntry } from '../../../src/remote/connect.ts';
+import type { ConnectOptions, RemoteLogEntry } from '../../../src/remote/connect.ts';
 import type { Runner } from '../../../src/remote/runner.ts';
 import type { Prompts, Target } from '../../../src/remote/target.ts';
+import { connect } from '../../helpers/connect.ts';
 import { startSshServer, type SshServer } from '../../helpers/ssh-server.ts';
 import { startSudoHost, type SudoHost } from '../../helpers/sudo-host.ts';
 
