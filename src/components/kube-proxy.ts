@@ -1,11 +1,19 @@
 import type { Cluster } from '../config/cluster.ts';
-import type { Component, PackageUse } from './component.ts';
+import type { Component, Flag, PackageUse } from './component.ts';
 import { clientCertificate, kubeconfig } from './kubernetes-client.ts';
 import { BIN, isNode, isRenamed, nodeApiServer, UNITS } from './topology.ts';
 
-const CONFIG = '/etc/kubernetes/kube-proxy';
+/** Where kube-bench looks for it. */
+const KUBECONFIG = '/etc/kubernetes/proxy.conf';
 /** Has the addresses of all Services in the mode ipvs. */
-const IPVS_LINK = 'kube-ipvs0';
+export const IPVS_LINK = 'kube-ipvs0';
+
+/** For a kernel that does not let the host change its limits. */
+const CONNTRACK_AS_IT_IS: readonly Flag[] = [
+  { name: 'conntrack-max-per-core', value: '0' },
+  { name: 'conntrack-tcp-timeout-established', value: '0s' },
+  { name: 'conntrack-tcp-timeout-close-wait', value: '0s' },
+];
 
 /** What it runs itself; iptables come with forwarding. */
 export function kubeProxyPackages({ network }: Cluster): readonly PackageUse[] {
@@ -35,23 +43,7 @@ export const kubeProxy: Component = {
     return {
       artefacts: ['kube-proxy'],
       packages: kubeProxyPackages(cluster),
-      directories: [{ path: CONFIG, mode: '0700' }],
-      files: [
-        // Where kube-bench looks for it.
-        kubeconfig(identity, '/etc/kubernetes/proxy.conf'),
-        {
-          path: `${CONFIG}/config.yaml`,
-          from: {
-            template: 'kube-proxy/config.yaml.hbs',
-            data: {
-              mode: cluster.network.proxy.mode,
-              node: isRenamed(host, facts) ? host.name : undefined,
-              podCidr: cluster.network.podCidr,
-              conntrackFixed: !facts.kernelFeatures.conntrackWritable,
-            },
-          },
-        },
-      ],
+      files: [kubeconfig(identity, KUBECONFIG)],
       certificates: [clientCertificate(identity)],
       unit: {
         name: 'kube-proxy.service',
@@ -59,7 +51,19 @@ export const kubeProxy: Component = {
         template: 'kube-proxy/kube-proxy.service.hbs',
         data: { binary: `${BIN}/kube-proxy`, clearsIpvs: cluster.network.proxy.mode === 'iptables', ipvsLink: IPVS_LINK },
         reads: ['authority:kubernetes'],
-        flags: [{ name: 'config', value: `${CONFIG}/config.yaml` }],
+        // No --config: with it kube-proxy ignores nearly all flags, those of the cluster file too.
+        flags: [
+          { name: 'kubeconfig', value: KUBECONFIG },
+          { name: 'proxy-mode', value: cluster.network.proxy.mode },
+          ...(isRenamed(host, facts) ? [{ name: 'hostname-override', value: host.name }] : []),
+          { name: 'cluster-cidr', value: cluster.network.podCidr },
+          { name: 'detect-local-mode', value: 'ClusterCIDR' },
+          { name: 'metrics-bind-address', value: '127.0.0.1:10249' },
+          { name: 'healthz-bind-address', value: '127.0.0.1:10256' },
+          // It would need route_localnet, with which neighbours reach what listens on this host's loopback alone.
+          { name: 'iptables-localhost-nodeports', value: 'false' },
+          ...(facts.kernelFeatures.conntrackWritable ? [] : CONNTRACK_AS_IT_IS),
+        ],
       },
       ports: [
         { port: 10249, protocol: 'tcp', from: 'local', purpose: 'kube-proxy metrics' },

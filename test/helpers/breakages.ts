@@ -98,8 +98,10 @@ export const breakages: readonly Breakage[] = [
   {
     name: 'a daemon that ends again and again, with its own words',
     host: 'w-2',
-    breaks: 'sed -i "s/^mode:.*/mode: nonsense/" /etc/kubernetes/kube-proxy/config.yaml; systemctl restart kube-proxy',
-    mends: 'sed -i "s/^mode:.*/mode: iptables/" /etc/kubernetes/kube-proxy/config.yaml; systemctl restart kube-proxy',
+    breaks:
+      'sed -i "s/--proxy-mode=[a-z]*/--proxy-mode=nonsense/" /etc/systemd/system/kube-proxy.service; systemctl daemon-reload; systemctl restart kube-proxy',
+    mends:
+      'sed -i "s/--proxy-mode=[a-z]*/--proxy-mode=iptables/" /etc/systemd/system/kube-proxy.service; systemctl daemon-reload; systemctl restart kube-proxy',
     named: { units: /^w-2: kube-proxy\.service (?:ends again and again|does not get ready)/, 'kube-proxy': /^w-2: /, services: /^w-2: / },
     evidence: /command failed.*nonsense/,
   },

@@ -190,7 +190,7 @@ const node: readonly Row[] = [
   }),
   row('4.2.13', ({ kubelet }) => /podPidsLimit: [1-9]/.test(kubelet)),
   row('4.2.14', ({ kubelet }) => /seccompDefault: true/.test(kubelet)),
-  row('4.3.1', ({ text }) => !/metricsBindAddress: (?!"?127\.0\.0\.1)/.test(text['kube-proxy'] ?? '')),
+  row('4.3.1', ({ flags }) => flags['kube-proxy']?.['metrics-bind-address'] === '127.0.0.1:10249'),
 ];
 
 /** The rows that a control plane fails; it is a node too. */
@@ -209,7 +209,6 @@ function failing(rows: readonly Row[], host: Reading): string[] {
 const TEXTS = {
   encryption: '/etc/kubernetes/apiserver/encryption-config.yaml',
   audit: '/etc/kubernetes/apiserver/audit-policy.yaml',
-  'kube-proxy': '/etc/kubernetes/kube-proxy/config.yaml',
   'etcd-ca': '/etc/etcd/pki/ca.crt',
   ca: '/etc/kubernetes/pki/ca.crt',
   kubelet: '/var/lib/kubelet/config.yaml',
@@ -218,7 +217,7 @@ const TEXTS = {
 /** Flags are read from the process, as the benchmark's own tool does, not from the unit file. */
 async function read(on: On): Promise<Reading> {
   const output = await on(`
-for name in etcd kube-apiserver kube-controller-manager kube-scheduler kubelet; do
+for name in etcd kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy; do
   pid=$(systemctl show -P MainPID $name 2>/dev/null); [ "\${pid:-0}" = 0 ] && continue
   echo "@process $name"; tr '\\0' '\\n' </proc/$pid/cmdline
 done

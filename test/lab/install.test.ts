@@ -363,7 +363,7 @@ cat /sys/fs/cgroup/memory/kubepods/memory.limit_in_bytes /sys/fs/cgroup/kubepods
   });
 
   test('mends an edited, a deleted and a half-written file and a stopped unit, and touches nothing else', async () => {
-    await lab.on('w-1', 'echo "# by hand" >>/etc/kubernetes/kube-proxy/config.yaml; systemctl stop kube-proxy');
+    await lab.on('w-1', 'echo "# by hand" >>/etc/kubernetes/proxy.conf; systemctl stop kube-proxy');
     await lab.on('w-2', 'rm /etc/flannel/net-conf.json');
     await lab.on('cp-1', 'truncate -s 200 /etc/systemd/system/kube-scheduler.service');
     const started = await lab.everywhere(STARTS);
@@ -375,7 +375,7 @@ cat /sys/fs/cgroup/memory/kubepods/memory.limit_in_bytes /sys/fs/cgroup/kubepods
       'cp-1/kube-scheduler/file/etc/systemd/system/kube-scheduler.service',
       'cp-1/kube-scheduler/serves',
       'cp-1/kube-scheduler/unit',
-      'w-1/kube-proxy/file/etc/kubernetes/kube-proxy/config.yaml',
+      'w-1/kube-proxy/file/etc/kubernetes/proxy.conf',
       'w-1/kube-proxy/unit',
       'w-2/flanneld/file/etc/flannel/net-conf.json',
     ]);
