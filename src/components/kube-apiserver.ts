@@ -24,6 +24,9 @@ const CONFIG = '/etc/kubernetes/apiserver';
 
 const tools = { kubectl: '/usr/local/bin/kubectl', etcdctl: '/usr/local/bin/etcdctl' } as const;
 
+/** For the requests in flight, when the load balancers have noticed that it ends. */
+const DRAIN_SECONDS = 26;
+
 export const kubeApiserver: Component = {
   name: 'kube-apiserver',
   summary: 'The cluster’s API; the only client of etcd.',
@@ -117,7 +120,12 @@ export const kubeApiserver: Component = {
         path: `${UNITS}/kube-apiserver.service`,
         scored: true,
         template: 'kube-apiserver/kube-apiserver.service.hbs',
-        data: { binary: `${BIN}/kube-apiserver`, kubectl: KUBECTL, oomScore: oomScore(facts, 'server') },
+        data: {
+          binary: `${BIN}/kube-apiserver`,
+          kubectl: KUBECTL,
+          oomScore: oomScore(facts, 'server'),
+          stopSeconds: noticeSeconds(cluster) + DRAIN_SECONDS,
+        },
         // It reads it again by itself, some time: another key may be used when all others are known to have it.
         reads: ['document:encryption-config.yaml'],
         flags: flags(),

@@ -28,10 +28,11 @@ export const isRenamed = (host: Host, { hostname, cluster }: Facts): boolean =>
 export const CONTROL_PLANE_TAINT: Taint = { key: 'node-role.kubernetes.io/control-plane', value: '', effect: 'NoSchedule' };
 
 /** All taints that the cluster file means the node to have. */
-export const nodeTaints = (host: Host): Taint[] => [
-  ...(isControlPlane(host) && !host.roles.includes('worker') ? [CONTROL_PLANE_TAINT] : []),
-  ...host.taints,
-];
+export function nodeTaints(host: Host): Taint[] {
+  // The API refuses a node that has one twice.
+  const isWritten = host.taints.some(({ key, effect }) => key === CONTROL_PLANE_TAINT.key && effect === CONTROL_PLANE_TAINT.effect);
+  return [...(isControlPlane(host) && !host.roles.includes('worker') && !isWritten ? [CONTROL_PLANE_TAINT] : []), ...host.taints];
+}
 
 /** The hosts of the cluster that connect to a port of a component on others; what else `anyone` may be does not belong to the cluster. */
 export function connecting(cluster: Cluster, from: PortSpec['from']): readonly Host[] {

@@ -2,7 +2,9 @@ import { describe, expect, test } from '@jest/globals';
 import { parseAllDocuments } from 'yaml';
 import { apply } from '../../../playbooks/apply.ts';
 import { packageText, templateNames } from '../../../src/base/package-root.ts';
+import { CONTROL_PLANE_TAINT } from '../../../src/components/topology.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
+import type { Context } from '../../../src/phases/context/context.ts';
 import { createRenderer, unitWord } from '../../../src/phases/context/templates.ts';
 import { contextOf } from './context.ts';
 
@@ -21,6 +23,36 @@ describe('rendering', () => {
     expect(unitWord('--a=50%')).toBe('--a=50%%');
     expect(unitWord('--a=$HOME')).toBe('--a=$$HOME');
     expect(unitWord('--a=b c "d" \\')).toBe('"--a=b c \\"d\\" \\\\"');
+  });
+});
+
+describe('what the cluster file says', () => {
+  const written = (context: Context, ending: string): string =>
+    makePlan(apply, context, {})
+      .steps.flatMap(({ host, action }) =>
+        host === 'cp-1' && action.kind === 'file' && action.path.endsWith(ending) && 'text' in action.content ? action.content.text : [],
+      )
+      .join();
+
+  test('of kube-proxy is not beside a --config, with which it would be ignored', () => {
+    const unit = written(
+      contextOf("  components: { kube-proxy: { args: { metrics-bind-address: '0.0.0.0:10249' } } }"),
+      'kube-proxy.service',
+    );
+    expect(unit.match(/--(config|metrics-bind-address)\S*/g)).toEqual(['--metrics-bind-address=0.0.0.0:10249']);
+  });
+
+  test('of a slow load balancer is time that systemd leaves an API server', () => {
+    const unit = written(contextOf('  api: { endpoint: { host: lb.example, noticeSeconds: 60 } }'), 'kube-apiserver.service');
+    expect(unit.match(/(TimeoutStopSec|shutdown-delay-duration)=\d+/g)).toEqual(['TimeoutStopSec=86', 'shutdown-delay-duration=60']);
+  });
+
+  test('of a taint that a control plane has anyway is there once', () => {
+    const context = contextOf('', (cluster) => ({
+      ...cluster,
+      hosts: cluster.hosts.map((host) => ({ ...host, taints: [CONTROL_PLANE_TAINT] })),
+    }));
+    expect(written(context, '10-taints.conf').split(CONTROL_PLANE_TAINT.key)).toHaveLength(2);
   });
 });
 
