@@ -1,13 +1,23 @@
 import { sh } from '../base/quote.ts';
-import { ADMITTED, forwarding as component, FORWARDING_UNIT, hasFirewall, keepsOut, LET_IN } from '../components/forwarding.ts';
+import { etcd } from '../components/etcd.ts';
+import {
+  ADMITTED,
+  forwarding as component,
+  FORWARDING_UNIT,
+  forwardingPackages,
+  hasFirewall,
+  keepsOut,
+  LET_IN,
+} from '../components/forwarding.ts';
 import { isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { waiting, type Desired } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
+import { packageSteps } from './deliver-artifacts.ts';
 import { serves } from './rollout/turn.ts';
 import { installOn, type Installation } from './steps/install.ts';
-import { admissionStep } from './steps/step-ids.ts';
+import { admissionStep, unitStep } from './steps/step-ids.ts';
 
 export const admission: Phase<Context> = {
   id: 'admission',
@@ -20,10 +30,11 @@ export const admission: Phase<Context> = {
 export const everyAdmission: Phase<Context> = {
   ...admission,
   plan(context) {
-    if (!plannedHosts(context).some(isServer) && !isFromElsewhere(context)) return admission.plan(context);
+    const hasServer = plannedHosts(context).some(isServer);
+    if (!hasServer && !isFromElsewhere(context)) return admission.plan(context);
     const read = context.cluster.hosts.filter(({ name }) => context.facts[name] !== undefined);
-    // The observer last: a run that goes on after this one sees by it whether all were told.
-    const after = read.filter(({ name }) => name !== context.observer).map(admissionStep);
+    // For a worker the observer last: a run that goes on after this one sees by it whether all were told.
+    const after = hasServer ? [] : read.filter(({ name }) => name !== context.observer).map(admissionStep);
     const others = admissions(context, read).map((step) => (step.host === context.observer ? waiting(step, { after }) : step));
     return [...firstAdmissions(context), ...others];
   },
@@ -37,10 +48,10 @@ export function isFromElsewhere(context: Context): boolean {
   );
 }
 
-/** Of hosts that have rules of ours. */
+/** Of hosts that have rules of ours. One that is not planned for is told also where its unit is down: nothing else would tell it. */
 export function admissions(context: Context, hosts: readonly Host[]): Desired[] {
   return hosts
-    .filter((host) => letsIn(context, host))
+    .filter((host) => (plannedHosts(context).includes(host) ? letsIn(context, host) : hasScript(context, host)))
     .flatMap((host) => installOn(context, host, component))
     .flatMap(({ host, inputs }) => {
       const lists = inputs.filter(isList);
@@ -53,7 +64,15 @@ function firstAdmissions(context: Context): Desired[] {
   return plannedHosts(context)
     .filter((host) => isClosed(context, host))
     .flatMap((host) => installOn(context, host, component))
-    .flatMap(({ host, inputs }) => [...inputs, letIn(host, inputs)]);
+    .flatMap(({ host, inputs }) => [
+      ...inputs,
+      {
+        ...letIn(host, inputs),
+        after: packageSteps(host, { packages: forwardingPackages }),
+        // A restore starts etcd alone.
+        onlyIfAny: [unitStep(host, component), unitStep(host, etcd)],
+      },
+    ]);
 }
 
 function letIn(host: Host, inputs: readonly Desired[]): Desired {
@@ -74,8 +93,9 @@ export function afterAdmission(context: Context, installation: Installation): In
 }
 
 /** Whether a host has rules of ours. */
-const letsIn = (context: Context, host: Host): boolean =>
-  serves(context, host, FORWARDING_UNIT) && stateOf(context, host).files[LET_IN] !== undefined;
+const letsIn = (context: Context, host: Host): boolean => serves(context, host, FORWARDING_UNIT) && hasScript(context, host);
+
+const hasScript = (context: Context, host: Host): boolean => stateOf(context, host).files[LET_IN] !== undefined;
 
 /** Whether it has a firewall, and nothing that keeps rules of ours in it. */
 const isClosed = (context: Context, host: Host): boolean =>

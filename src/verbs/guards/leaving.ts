@@ -18,8 +18,10 @@ export function refuseLast(cluster: Cluster, names: readonly string[]): void {
 
 /** A dead host cannot be asked what the cluster file leaves to it; taken by its address, nothing of it would be removed. Throws REMOVE_UNSAFE (refused). */
 export function refuseUnknown(context: Context): void {
+  const members = knownMembers(context)?.members.map(({ name }) => name) ?? [];
+  const names = [...(registeredNodes(context)?.keys() ?? []), ...removedNodes(context), ...members];
   for (const host of plannedHosts(context).filter(({ name }) => context.facts[name] === undefined)) {
-    const isKnown = host.named || registeredNodes(context)?.has(host.name) === true || removedNodes(context).has(host.name);
+    const isKnown = host.named || names.includes(host.name);
     const needsAddress = isServer(host) || leasesInEtcd(context.cluster);
     const lacking = [...(isKnown ? [] : ['name']), ...(needsAddress && host.privateAddress === undefined ? ['privateAddress'] : [])];
     if (lacking.length === 0) continue;
@@ -27,7 +29,7 @@ export function refuseUnknown(context: Context): void {
       code: 'REMOVE_UNSAFE',
       category: 'refused',
       where: { host: host.name },
-      hint: 'write to its line what kubectl get nodes -o wide shows of it, and remove it by that name',
+      hint: 'write to its line what kubectl get nodes -o wide or etcdctl member list shows of it, and remove it by that name',
     });
   }
 }
