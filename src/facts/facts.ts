@@ -92,6 +92,8 @@ export interface Facts {
     nftablesService: boolean;
     /** Base chains that drop by their policy or, what comes in, by a rule against all; iptables' own among them (`ip filter FORWARD`). */
     dropChains?: readonly { family: string; table: string; chain: string; hook: 'input' | 'forward' }[] | undefined;
+    /** One of them is in the tables of iptables-legacy. */
+    legacyDrops?: boolean | undefined;
     /** Whom the host was last told to let in; undefined: it never was. */
     admitted?: readonly { cidr: string; port: number }[] | undefined;
   };

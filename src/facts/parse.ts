@@ -109,6 +109,7 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
       docker: services.has('docker') || commands.includes('dockerd'),
       nftablesService: services.has('nftables'),
       dropChains: chains.drop,
+      ...(section('chains').includes('legacy drops') ? { legacyDrops: true } : {}),
       ...(section('admitted').length === 0 ? {} : { admitted: readAdmitted(section('admitted')) }),
     },
     fapolicyd: services.has('fapolicyd') && !services.has('fapolicyd-rules'),

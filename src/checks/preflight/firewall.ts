@@ -1,14 +1,18 @@
 import { groupBy } from '../../base/group.ts';
-import { admitted } from '../../components/forwarding.ts';
+import { admitted, hasFirewall } from '../../components/forwarding.ts';
+import { IPVS_LINK } from '../../components/kube-proxy.ts';
+import { isNode } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
-import { finding, list, perHost, type PreflightCheck, type PreflightContext } from './preflight.ts';
+import type { Facts } from '../../facts/facts.ts';
+import { finding, isOurs, list, perHost, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
-/** Nothing here stands in the way: it says what we will deal with, so that nobody is surprised by the plan. */
+/** Says what we will deal with, so that nobody is surprised by the plan, and refuses what we cannot. */
 export const firewall: PreflightCheck = {
   id: 'firewall',
   title: 'Firewalls on the hosts',
   run: (context) =>
-    perHost(context, (host, { firewall: found, iptables }) => {
+    perHost(context, (host, facts) => {
+      const { firewall: found, iptables } = facts;
       const { name } = host;
       const network = context.unadmitted.find(({ host }) => host === name)?.network;
       const active = [...(found.firewalld ? ['firewalld'] : []), ...(found.ufw ? ['ufw'] : [])];
@@ -17,6 +21,7 @@ export const firewall: PreflightCheck = {
       );
       const accept = context.cluster.network.forwarding === 'accept';
       return [
+        ...beyondUs(context, host, facts),
         active.length > 0
           ? finding('warning', name, {
               what: `${list(active)} ${active.length === 1 ? 'is' : 'are'} active`,
@@ -52,6 +57,26 @@ export const firewall: PreflightCheck = {
       ];
     }),
 };
+
+/** Where a host serves like this already, its administrator has found a way. */
+function beyondUs({ cluster: { network } }: PreflightContext, host: Host, facts: Facts): PreflightFinding[] {
+  const hasIpvs = facts.interfaces.some(({ name }) => name === IPVS_LINK);
+  return [
+    facts.firewall.legacyDrops && facts.iptables.mode === 'nft'
+      ? finding(isOurs(facts) ? 'warning' : 'error', host.name, {
+          what: 'rules of iptables-legacy drop packets, and its iptables writes to nftables, where nothing can undo that',
+          hint: 'Have all use the same: update-alternatives --config iptables, and reboot. Or let the cluster through there yourself, and say --skip-check firewall.',
+        })
+      : undefined,
+    // kubernetes, issue 72236
+    network.proxy.mode === 'ipvs' && isNode(host) && hasFirewall(facts) && !hasIpvs
+      ? finding('error', host.name, {
+          what: 'its firewall would keep pods from all Services, whose addresses are its own with network.proxy.mode: ipvs',
+          hint: `Choose the mode nftables or iptables. Or let in all from ${network.podCidr} to ${network.serviceCidr} yourself, and say --skip-check firewall.`,
+        })
+      : undefined,
+  ].filter((one) => one !== undefined);
+}
 
 /** Who is let in to what, as the forwarding component has it. */
 function opened({ cluster, requiredPorts }: PreflightContext, host: Host): string {

@@ -1,4 +1,4 @@
-import { apiServiceAddress, isOfPodNetwork } from '../../components/topology.ts';
+import { apiServiceAddress, isOfPodNetwork, isNode } from '../../components/topology.ts';
 import { contains, overlaps, parseNetwork } from '../../config/addresses.ts';
 import type { Cluster } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
@@ -11,10 +11,10 @@ export const networks: PreflightCheck = {
   run(context) {
     const { podCidr, serviceCidr } = context.cluster.network;
     const nodes = new Set(context.cluster.hosts.flatMap(({ privateAddress }) => privateAddress ?? []));
-    return perHost(context, ({ name }, facts) => [
-      ...collisions({ field: 'network.podCidr', cidr: podCidr, host: name, facts, nodes }),
-      ...collisions({ field: 'network.serviceCidr', cidr: serviceCidr, host: name, facts, nodes }),
-      withoutWay(name, { cluster: context.cluster, facts }),
+    return perHost(context, (host, facts) => [
+      ...collisions({ field: 'network.podCidr', cidr: podCidr, host: host.name, facts, nodes }),
+      ...collisions({ field: 'network.serviceCidr', cidr: serviceCidr, host: host.name, facts, nodes }),
+      isNode(host) ? withoutWay(host.name, { cluster: context.cluster, facts }) : undefined,
     ]);
   },
 };

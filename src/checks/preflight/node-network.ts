@@ -1,4 +1,4 @@
-import { isEtcdMember } from '../../components/topology.ts';
+import { isEtcdMember, isNode } from '../../components/topology.ts';
 import { contains, isIPv4, networkOf } from '../../config/addresses.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
@@ -79,13 +79,13 @@ function ways({ cluster }: PreflightContext, host: Host, facts: Facts): Prefligh
       }),
     );
   }
-  if (cluster.network.flannel.backend === 'host-gw') {
+  if (cluster.network.flannel.backend === 'host-gw' && isNode(host)) {
     const networks = facts.interfaces.flatMap(({ addresses }) =>
       addresses.filter(({ address }) => isIPv4(address)).map(({ address, prefix }) => networkOf(`${address}/${prefix}`)),
     );
-    const far = peers.filter(
-      ({ privateAddress }) => isIPv4(privateAddress!) && !networks.some((network) => contains(network, privateAddress!)),
-    );
+    const far = peers
+      .filter(isNode)
+      .filter(({ privateAddress }) => isIPv4(privateAddress!) && !networks.some((network) => contains(network, privateAddress!)));
     if (far.length > 0)
       answers.push(
         finding('error', host.name, {

@@ -19,7 +19,11 @@ export const reachability: PreflightCheck = {
     };
     const closed = network.passages.filter(({ state }) => state === 'blocked');
     const blocked = closed.filter((passage) => passage.why === FORBIDDEN || !isUnadmitted(passage));
-    const untold = [...new Set(closed.filter((passage) => isUnadmitted(passage) && !isTold(passage.to)).map(({ to }) => to))];
+    const untold = [
+      ...new Set(
+        closed.filter((passage) => isUnadmitted(passage) && isOurs(hosts[passage.to]!) && !isTold(passage.to)).map(({ to }) => to),
+      ),
+    ];
     // The reason differs between hosts that are not reached and hosts that refuse; it is no part of what is told together.
     const bundles = [...groupBy(blocked, ({ why }) => why ?? '')].flatMap(([why, alike]) =>
       fold(alike.map(({ from, to, protocol, port, by }) => ({ from, to, what: `${protocol} port ${port} (${by})` }))).map((bundle) => ({

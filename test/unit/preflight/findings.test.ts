@@ -299,6 +299,11 @@ const situations: Readonly<Record<string, Situation>> = {
     facts: { 'cp-1': both(installed, firewall({ ufw: true, admitted: [{ cidr: '10.0.0.11/32', port: 6443 }] })) },
     limit: ['w-1'],
   },
+  'a firewall in the tables of iptables-legacy': { facts: { 'w-1': firewall({ legacyDrops: true }) } },
+  'ipvs behind a firewall': {
+    cluster: network({ proxy: { mode: 'ipvs' } }),
+    facts: { 'w-1': firewall({ dropChains: [dropChain('input')] }) },
+  },
   'a host that may not send': {
     network: blocked('Operation not permitted', ['w-1 cp-1', flannel], ['w-1 w-2', flannel]),
   },

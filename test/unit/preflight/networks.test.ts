@@ -251,6 +251,14 @@ describe('node network', () => {
     ]);
   });
 
+  test('a host with etcd alone needs neither a default route nor the network of host-gw', () => {
+    const base = clusterOf('  network: { flannel: { backend: host-gw } }');
+    const apart = { roles: ['etcd' as const], privateAddress: '10.9.0.22' };
+    const cluster = { ...base, hosts: base.hosts.map((host) => (host.name === 'w-2' ? { ...host, ...apart } : host)) };
+    const interfaces = [{ name: 'eth0', mac: '', mtu: 1500, up: true, addresses: [{ address: '10.9.0.22', prefix: 24 }] }];
+    expect(findings({ cluster, facts: { 'w-2': change({ interfaces, routesTo: { '10.96.0.1': undefined } }) } })).toEqual([]);
+  });
+
   test('host-gw needs one network', () => {
     const gateway = clusterOf('  network: { flannel: { backend: host-gw } }');
     expect(findings({ cluster: gateway })).toEqual([]);

@@ -26,6 +26,11 @@ test('nor does that of an installed host, where it has yet to be told of the cal
   expect(errors('Connection timed out', admitting('10.0.0.0/24', 6443))).toHaveLength(1);
 });
 
+test('a limited run need not tell a host that has nothing yet', () => {
+  const found = findings({ network: blocked('Connection timed out'), facts: { 'cp-1': drops }, limit: ['w-1'] });
+  expect(found.filter((line) => line.startsWith('error'))).toEqual([]);
+});
+
 test('a host that may not send is not helped by that', () => {
   expect(errors('Operation not permitted', drops)).toHaveLength(1);
 });
