@@ -131,8 +131,7 @@ describe('a host whose hostname is another than when it was installed', () => {
     JSON.stringify(makePlan(apply, of, {}).steps.filter(({ host, action }) => host === 'w-1' && action.kind === 'file'));
 
   test('tells its daemons the name that it keeps; all others tell them none', () => {
-    expect(written(renamed('w-1'))).toContain('--hostname-override=w-1');
-    expect(written(renamed('w-1'))).toContain('hostnameOverride: \\"w-1\\"');
+    expect(written(renamed('w-1')).match(/--hostname-override=w-1/g)).toHaveLength(2);
     for (const other of [contextOf(), renamed('w-2')]) expect(written(other)).not.toMatch(/hostname-?override/i);
   });
 });
