@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { componentVersions, kubernetesVersions } from '../../artifacts/catalogue.ts';
 import { readLock } from '../../artifacts/lock-file.ts';
 import type { Artefact, Lock } from '../../artifacts/types.ts';
 import { SlipwayError } from '../../base/errors.ts';
@@ -15,8 +16,15 @@ import { lockPathOf } from '../open/store.ts';
 export async function compareLock(context: Context, { file, store }: Pick<OpenCluster, 'file' | 'store'>): Promise<Artefact[]> {
   const [wanted, lockPath] = [artefactsToFetch(context), lockPathOf(resolve(file))];
   // An upgrade is what adds other versions to it.
-  if (!context.upgrading) refuseOutdatedLock(await readLock(lockPath), { wanted, lockPath });
+  if (!context.upgrading)
+    refuseOutdatedLock(await readLock(lockPath), { wanted: wanted.filter((artefact) => !isEtcdAhead(artefact, context)), lockPath });
   return store.compare(wanted);
+}
+
+/** That of an upgrade which was stopped or taken back: the data want it, whatever the cluster file says and so `artifacts lock` would write. */
+export function isEtcdAhead({ name, version }: Artefact, { cluster }: Pick<Context, 'cluster'>): boolean {
+  const etcdOf = (kubernetes: string): string => componentVersions(kubernetes).etcd;
+  return name === 'etcd' && version !== etcdOf(cluster.kubernetes.version) && kubernetesVersions.map(etcdOf).includes(version);
 }
 
 /** What is locked must be what is here, and for these versions. */
