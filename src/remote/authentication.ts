@@ -61,10 +61,7 @@ export async function authentication(target: Target, asker: Asker): Promise<Auth
     if (keys.failure() !== undefined) return false;
     // One at a time: after the right key the server may want something else, and would count every further one as a failure.
     if (agents.length > 0 && (left?.includes('publickey') ?? true)) return { type: 'agent', username, agent: agents.shift()! };
-    if (left === null && !tried.has('none')) {
-      tried.add('none');
-      return { type: 'none', username };
-    }
+    if (left === null && !tried.has('none')) return none();
     if (target.hostKeys === 'off') {
       withheld = ['password', 'keyboard-interactive'].some((name) => left?.includes(name as AuthenticationType));
       return false;
@@ -79,7 +76,13 @@ export async function authentication(target: Target, asker: Asker): Promise<Auth
       tried.add('keyboard-interactive');
       return { type: 'keyboard-interactive', username, prompt: (...[, , , prompts, finish]) => answerAll(prompts, finish) };
     }
-    return false;
+    // Some servers let in whom nobody has given a password (PermitEmptyPasswords).
+    return partial || passwordTried || tried.has('none') ? false : none();
+  };
+
+  const none = (): AnyAuthMethod => {
+    tried.add('none');
+    return { type: 'none', username };
   };
 
   const answerAll = (prompts: Prompt[], finish: (answers: string[]) => void): void => {

@@ -177,7 +177,7 @@ if grep -qx filter /proc/net/ip_tables_names; then
   f_has iptables-legacy && f_l=iptables-legacy
   f_v=$({ $f_l -S FORWARD; $f_l -S INPUT; } | grep -E "$f_decides")
   printf '%s\n' "$f_v"
-  case $f_v in *DROP* | *REJECT*) echo legacy drops ;; esac
+  case "$f_l $f_v" in *-legacy*DROP* | *-legacy*REJECT*) echo legacy drops ;; esac
 fi
 f_section admitted
 cat /etc/slipway/forwarding/ports
