@@ -10,6 +10,9 @@ const KUBECONFIG = `${CONFIG}/kubeconfig`;
 const NETWORK = `${CONFIG}/net-conf.json`;
 const CLEAR = `${CONFIG}/clear-other-backends`;
 
+/** Whether what pods send elsewhere gets the address of their node. */
+export const masquerades = ({ components }: Cluster): boolean => components['flanneld']?.args['ip-masq'] !== 'false';
+
 /** Daemons that would look after our links too: where they are told not to, and how they read that. */
 const managers = {
   // Sorts before others: the first file that matches a link counts.
@@ -78,7 +81,7 @@ export const flanneld: Component = {
     const inEtcd = leasesInEtcd(cluster);
     const { podCidr, nodeCidrMaskSize: prefix, flannel } = cluster.network;
     const link = flannelLinks[flannel.backend];
-    const others = { link, links: LINKS.filter((other) => other !== link), podCidr, prefix };
+    const others = { link, links: LINKS.filter((other) => other !== link), podCidr, prefix, unmasked: !masquerades(cluster) };
     return {
       artefacts: ['flanneld'],
       directories: [{ path: CONFIG, mode: '0700' }],

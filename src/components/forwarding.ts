@@ -2,7 +2,7 @@ import { contains } from '../config/addresses.ts';
 import type { Cluster } from '../config/cluster.ts';
 import type { Facts } from '../facts/facts.ts';
 import type { Component, FileSpec, PackageUse, PortSpec } from './component.ts';
-import { flannelLinks } from './flanneld.ts';
+import { flannelLinks, masquerades } from './flanneld.ts';
 import { isNode, nodeAddress, servers, UNITS } from './topology.ts';
 
 const CONFIG = '/etc/slipway/forwarding';
@@ -80,10 +80,10 @@ export const forwarding: Component = {
 };
 
 /** Where packets with addresses of pods come and go; empty: on the nodes' own network too, where nobody can tell them from others. */
-function podLinks({ network, components }: Cluster): string[] {
-  const link = flannelLinks[network.flannel.backend];
+function podLinks(cluster: Cluster): string[] {
+  const link = flannelLinks[cluster.network.flannel.backend];
   // Without masquerading, pods call nodes by their own addresses.
-  return link === undefined || components['flanneld']?.args['ip-masq'] === 'false' ? [] : ['cni0', link];
+  return link === undefined || !masquerades(cluster) ? [] : ['cni0', link];
 }
 
 /**

@@ -139,7 +139,6 @@ describe('a cluster and what belongs to it', () => {
     ['FIELD_FIXED', 'network: { clusterDomain: k8s.internal }'],
     ['FIELD_FIXED', 'network: { nodeCidrMaskSize: 25 }'],
     ['FIELD_FIXED', 'network: { flannel: { store: etcd } }'],
-    ['FIELD_FIXED', 'components: { etcd: { args: { data-dir: /srv/etcd } } }'],
     ['FIELD_FIXED', 'components: { kube-apiserver: { args: { service-account-issuer: "https://tokens.example" } } }'],
   ])('keeps what is fixed: %s for %s', async (code, field) => {
     await writeFile(clusterFile, text.replace(/^spec:\n/m, `$&  ${field}\n`));

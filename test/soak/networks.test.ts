@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, expect, test } from '@jest/globals';
 import { image } from '../../src/lab/image.ts';
@@ -33,6 +33,16 @@ test.each(['flannel: { backend: host-gw }', 'flannel: { backend: udp }', 'proxy:
   'network: { %s } makes a verified cluster that survives a loss of power, and is given back',
   (network) => wholeLife(network),
 );
+
+test('flanneld that is to masquerade no more does so at once', async () => {
+  lab = await testLab('soak-networks', { hosts: 1 });
+  const rules = 'iptables -t nat -S FLANNEL-POSTRTG | grep -c MASQUERADE || :';
+  await lab.ok('apply', '--yes');
+  expect(await lab.on('cp-1', rules)).not.toBe('0');
+  await appendFile(join(lab.directory, 'cluster.yaml'), '  components: { flanneld: { args: { ip-masq: false } } }\n');
+  await lab.ok('apply', '--yes');
+  expect(await lab.on('cp-1', rules)).toBe('0');
+});
 
 // Every node needs it, and on an emulated processor a control plane loses its leases.
 const withKvm = (await accelerator(await image({ release: 'bookworm', vm: true }, () => {}))) === 'kvm' ? test : test.skip;

@@ -1,6 +1,7 @@
 import type { Cluster } from '../cluster.ts';
 import type { Path, Problem } from '../problem.ts';
 import type { ClusterFile } from '../schema.ts';
+import { flagRules } from './flags.ts';
 import { hostRules } from './hosts.ts';
 import { networkRules } from './network.ts';
 import { nodeRules } from './nodes.ts';
@@ -8,7 +9,7 @@ import { roleRules } from './roles.ts';
 import type { Rule } from './rule.ts';
 import { serviceRules } from './services.ts';
 
-const RULES: readonly Rule[] = [...hostRules, ...roleRules, ...nodeRules, ...networkRules, ...serviceRules];
+const RULES: readonly Rule[] = [...hostRules, ...roleRules, ...nodeRules, ...networkRules, ...serviceRules, ...flagRules];
 
 /** `unreadable` lists the paths that the schema refused: rules that need them are left out. */
 export function checkRules(cluster: Cluster, file: ClusterFile, unreadable: readonly Path[] = []): Problem[] {

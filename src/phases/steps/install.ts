@@ -12,6 +12,7 @@ import { artefactVersion, lockedDigest, packageSteps } from '../deliver-artifact
 import { foreignUnits } from '../foreign/units.ts';
 import { certificateState, referenceState } from '../issue-certificates.ts';
 import { oncePerContext, plannedHosts, type Context } from '../context/context.ts';
+import { withExtra } from './extra-flags.ts';
 import { deliveryStep, issueStep, sharedStep, stopForeignStep, unitStep } from './step-ids.ts';
 
 /** A start, with everything that the process was started from. */
@@ -240,11 +241,6 @@ export function flagsFor(flags: readonly Flag[], kubernetesVersion: string): Fla
     ({ since, until }) =>
       (since === undefined || semver.gte(kubernetesVersion, since)) && (until === undefined || semver.lt(kubernetesVersion, until)),
   );
-}
-
-/** The user's own flags win over ours. */
-function withExtra(flags: readonly Flag[], extra: Readonly<Record<string, string>>): Flag[] {
-  return [...flags.filter(({ name }) => !(name in extra)), ...Object.entries(extra).map(([name, value]) => ({ name, value }))];
 }
 
 /** All paths below which files may lie that we wrote, for gathering and reset. */

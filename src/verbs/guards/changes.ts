@@ -102,7 +102,7 @@ const FIXED_FIELDS: readonly FixedField[] = [
   {
     field: 'components.etcd.args.data-dir',
     flag: 'data-dir',
-    wanted: ({ components }) => components['etcd']?.args['data-dir'] ?? DATA,
+    wanted: () => DATA,
     why: 'a member without its data is none',
   },
   {

@@ -20,6 +20,14 @@ const PROBLEMS: [string, string, string[]][] = [
     ],
   ],
   [
+    'flags that others would not follow',
+    spec('components:', '  kubelet: { args: { root-dir: /data } }', '  kube-controller-manager: { args: { node-cidr-mask-size: 25 } }'),
+    [
+      '5:24 spec.components.kubelet.args.root-dir: kubelet cannot be given --root-dir: other parts of the cluster would not follow | Mount the disk at /var/lib/kubelet, or a directory of it (mount --bind), before the host is installed.',
+      '6:40 spec.components.kube-controller-manager.args.node-cidr-mask-size: kube-controller-manager cannot be given --node-cidr-mask-size: other parts of the cluster would not follow | Write it as spec.network.nodeCidrMaskSize.',
+    ],
+  ],
+  [
     'two hosts with one name',
     fileOf([control(1, ', name: a'), control(2, ', name: a'), control(3, ', name: b')]),
     [

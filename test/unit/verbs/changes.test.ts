@@ -92,10 +92,10 @@ describe('what a running cluster cannot change', () => {
   });
 
   test('where etcd and flannel have what they keep', () => {
-    const moved = running(contextOf('  components: { etcd: { args: { data-dir: /srv/etcd } } }'));
+    const moved = running(contextOf(), (text) => text.replace('data-dir=/var/lib/etcd', 'data-dir=/srv/etcd'));
     expect(refusals(moved)).toEqual([
       expect.stringContaining(
-        'FIELD_FIXED components.etcd.args.data-dir is /srv/etcd, and the cluster was made with /var/lib/etcd (--data-dir on cp-1)',
+        'FIELD_FIXED components.etcd.args.data-dir is /var/lib/etcd, and the cluster was made with /srv/etcd (--data-dir on cp-1)',
       ),
     ]);
     const store = '  network: { flannel: { store: etcd } }';

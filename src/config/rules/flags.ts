@@ -1,0 +1,34 @@
+import type { Rule } from './rule.ts';
+
+const mount = (path: string): string => `Mount the disk at ${path}, or a directory of it (mount --bind), before the host is installed.`;
+const field = (name: string): string => `Write it as spec.network.${name}.`;
+
+/** By component and flag, with what to do instead: sandboxes, backups, reset and other daemons count on what Slipway gives these. */
+const TAKEN: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  etcd: { 'data-dir': mount('/var/lib/etcd'), 'wal-dir': mount('/var/lib/etcd') },
+  containerd: { root: mount('/var/lib/containerd'), state: 'Remove it.' },
+  kubelet: { 'root-dir': mount('/var/lib/kubelet') },
+  'kube-apiserver': { 'service-cluster-ip-range': field('serviceCidr') },
+  'kube-controller-manager': {
+    'cluster-cidr': field('podCidr'),
+    'node-cidr-mask-size': field('nodeCidrMaskSize'),
+    'service-cluster-ip-range': field('serviceCidr'),
+  },
+};
+
+const takenFlags: Rule = {
+  needs: [],
+  check: ({ components }) =>
+    Object.entries(TAKEN).flatMap(([component, flags]) =>
+      Object.entries(flags)
+        .filter(([flag]) => components[component]?.args[flag] !== undefined)
+        .map(([flag, hint]) => ({
+          path: ['spec', 'components', component, 'args', flag],
+          atKey: true,
+          message: `${component} cannot be given --${flag}: other parts of the cluster would not follow`,
+          hint,
+        })),
+    ),
+};
+
+export const flagRules: readonly Rule[] = [takenFlags];
