@@ -10,6 +10,7 @@ import { giveBack } from '../src/phases/reset/give-back.ts';
 import { removePackages } from '../src/phases/reset/remove-packages.ts';
 import { stop } from '../src/phases/reset/stop.ts';
 import { unlinkNetwork } from '../src/phases/reset/unlink-network.ts';
+import { refuseMistaken } from '../src/verbs/guards/changes.ts';
 import { refuseUnknown } from '../src/verbs/guards/leaving.ts';
 import { warnOfSkipped } from '../src/verbs/guards/left-out.ts';
 import { refuseLosingQuorum } from '../src/verbs/guards/quorum.ts';
@@ -19,7 +20,7 @@ import { theRestWorks } from '../src/verbs/verifications.ts';
 /** Takes hosts out of a running cluster, and gives them back as they were found. */
 export const remove = (removal: Removal): Playbook<Context, OpenCluster> => ({
   verb: 'remove',
-  checks: [refuseUnknown, warnOfSkipped, refuseLosingQuorum(removal)],
+  checks: [refuseUnknown, refuseMistaken, warnOfSkipped, refuseLosingQuorum(removal)],
   phases: [
     drain(removal),
     leaveEndpoints,

@@ -1,6 +1,7 @@
 import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { quote, sh } from '../base/quote.ts';
+import { list } from '../base/words.ts';
 import { bootstrapEnvironment, DATA, etcd as component, ETCDCTL, HAS_SERVED, LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { etcdMembers, isEtcdMember } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -15,6 +16,7 @@ import {
   hasLostData,
   knownMembers,
   peerUrl,
+  quorumOf,
   refuseSplitEtcd,
   secondsForData,
   type KnownMembers,
@@ -32,11 +34,14 @@ export const etcd: Phase<Context> = {
   summary:
     'Starts all etcd members of a new cluster together, and restarts members that serve one after the other; adds later ones one at a time, as learners that are promoted when they have caught up.',
   plan(context) {
-    const installations = install(context, component);
+    const installations = install(context, component).map(isUnfounded(context) ? asFounder(context) : (same) => same);
     refuseSplitEtcd(context);
     const known = knownMembers(context);
     refuseLostData(context, known);
-    if (!known) refuseUnknown(context);
+    if (!known) {
+      refuseUnknown(context);
+      refuseFoundingAgain(context);
+    }
     const moved = movedAlone(context, known);
     const joining = known ? installations.filter(({ host }) => host !== moved && !isMember(context, known.members, host)) : [];
     return [
@@ -46,6 +51,18 @@ export const etcd: Phase<Context> = {
     ];
   },
 };
+
+const wasRead = (context: Context, { name }: Host): boolean => context.facts[name] !== undefined;
+
+/** Whether no member has ever started. */
+const isUnfounded = (context: Context): boolean =>
+  etcdMembers(context.cluster).every((host) => wasRead(context, host) && !hasData(context, host));
+
+/** An installation that failed may have left the members of a cluster file that was corrected since. */
+function asFounder(context: Context): (installation: Installation) => Installation {
+  const environment = foundingEnvironment(context);
+  return (installation) => ({ ...installation, inputs: installation.inputs.map((step) => bootstrapped(step, environment)) });
+}
 
 /** The only member, when its host has another address than it had. It keeps what others were told of it, whatever it is started with. */
 function movedAlone(context: Context, known: KnownMembers | undefined): Host | undefined {
@@ -84,7 +101,7 @@ function joinInTurn(
 ): Desired[] {
   const hosts = joining.map(({ host }) => host);
   // What an earlier member lost with its disk is no member any more when it comes back.
-  let list = members
+  let expected = members
     .filter((member) => !hosts.some((host) => peerUrl(host) === member.peerUrl))
     .map((member) => (moved ? { ...member, peerUrl: peerUrl(moved) } : member));
   let before: StepId[] = moved ? [addressStep(moved)] : [];
@@ -92,8 +109,8 @@ function joinInTurn(
     const listed = members.find((member) => member.peerUrl === peerUrl(host));
     const outdated = (hasData(context, host) || hasLostData(context, host)) && listed === undefined;
     const fresh = outdated || !hasData(context, host);
-    list = [...list, { id: '', name: host.name, peerUrl: peerUrl(host), started: false, learner: true }];
-    const environment = environmentOf(context, { members: list, state: 'existing' });
+    expected = [...expected, { id: '', name: host.name, peerUrl: peerUrl(host), started: false, learner: true }];
+    const environment = environmentOf(context, { members: expected, state: 'existing' });
     const add: Desired = {
       id: stepId(by.name, 'etcd', `add-${host.name}`),
       host: by.name,
@@ -165,11 +182,10 @@ function refuseLostData(context: Context, known: KnownMembers | undefined): void
 
 /** Members that etcd cannot tell us are added to nothing: the newcomer would found a cluster of its own. */
 function refuseUnknown(context: Context): void {
-  const hosts = etcdMembers(context.cluster);
-  const founded = hosts.filter((host) => hasData(context, host));
-  const founding = sha256Of(environmentOf(context, { members: foundersOf(hosts), state: 'new' }));
+  const founded = etcdMembers(context.cluster).filter((host) => hasData(context, host));
+  const founding = sha256Of(foundingEnvironment(context));
   const grown = founded.some((host) => stateOf(context, host).files[ENVIRONMENT]?.sha256 !== founding);
-  const newcomers = plannedHosts(context).filter((host) => isEtcdMember(host) && !hasData(context, host));
+  const newcomers = newcomersOf(context);
   if (!grown || newcomers.length === 0) return;
   throw new SlipwayError(
     `${newcomers.map(({ name }) => name).join(', ')} cannot be added to etcd, which does not answer on any control plane`,
@@ -182,8 +198,36 @@ function refuseUnknown(context: Context): void {
   );
 }
 
-const foundersOf = (hosts: readonly Host[]): Pick<Member, 'name' | 'peerUrl'>[] =>
-  hosts.map((host) => ({ name: host.name, peerUrl: peerUrl(host) }));
+/** Most members of a cluster that has lived were installed anew: among themselves they would be an empty one. Throws ETCD_SILENT (refused). */
+function refuseFoundingAgain(context: Context): void {
+  const members = etcdMembers(context.cluster);
+  const newcomers = newcomersOf(context);
+  if (newcomers.length === 0) return;
+  const unread = members.filter((host) => !wasRead(context, host));
+  const kept = members.filter((host) => hasData(context, host));
+  const [served] = kept.filter((host) => stateOf(context, host).files[HAS_SERVED] !== undefined);
+  // It is started only when the API has answered.
+  const hadApi = Object.values(context.states).some(({ units }) => units['flanneld.service']?.enabled);
+  const survivor = served ?? (hadApi ? unread[0] : undefined);
+  if (survivor === undefined || kept.length + unread.length >= quorumOf(members.length)) return;
+  throw new SlipwayError(
+    `etcd has served, and ${list(newcomers.map(({ name }) => name))} lost what they had of it: too few members are left`,
+    {
+      code: 'ETCD_SILENT',
+      category: 'refused',
+      where: { host: newcomers[0]!.name },
+      hint: `go on from what is left: slipway restore --from-member ${survivor.name}; or restore a backup`,
+    },
+  );
+}
+
+const newcomersOf = (context: Context): Host[] => plannedHosts(context).filter((host) => isEtcdMember(host) && !hasData(context, host));
+
+const foundingEnvironment = (context: Context): string =>
+  environmentOf(context, {
+    members: etcdMembers(context.cluster).map((host) => ({ name: host.name, peerUrl: peerUrl(host) })),
+    state: 'new',
+  });
 
 function environmentOf(
   context: Context,

@@ -98,7 +98,7 @@ function memberFindings(context: CheckContext, views: readonly { host: Host; mem
         ...(strange.length > nameless.length
           ? [
               failing([], `etcd has the member ${list(strange)}, which is no etcd host of the cluster file`, {
-                hint: 'a member that is gone counts for the quorum: slipway remove takes it out',
+                hint: 'a member that is gone counts for the quorum: write its host to the cluster file again, and slipway remove HOST --dead takes it out',
               }),
             ]
           : []),

@@ -5,7 +5,7 @@ import { etcdClientUrl, isControlPlane, leasesInEtcd } from '../../components/to
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import { stepId, type Desired } from '../../engine/step.ts';
-import { knownMembers, type Member } from '../../view/members.ts';
+import { knownMembers, peerUrl, type Member } from '../../view/members.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
 import { untilDone } from '../steps/manifests.ts';
@@ -25,7 +25,8 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
         .filter(isControlPlane)
         .map((host) => servesStep(host, kubeApiserver));
       return plannedHosts(context).flatMap((host): Desired[] => {
-        const member = known?.members.find(({ name }) => name === host.name);
+        // One that has never started has no name yet.
+        const member = known?.members.find((one) => one.name === host.name || (one.name === '' && isAt(host, one)));
         const stopApi: Desired = {
           id: stepId(host.name, 'remove', 'control-plane'),
           host: host.name,
@@ -57,6 +58,8 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
     },
   };
 }
+
+const isAt = (host: Host, member: Member): boolean => host.privateAddress !== undefined && member.peerUrl === peerUrl(host);
 
 interface Leaving {
   host: Host;

@@ -3,7 +3,7 @@ import { SlipwayError, SlipwayErrors } from '../../base/errors.ts';
 import { several } from '../../base/words.ts';
 import { DATA } from '../../components/etcd.ts';
 import { etcdStore } from '../../components/flanneld.ts';
-import { controlPlanes, isControlPlane, isEtcdMember, isNode, leasesInEtcd } from '../../components/topology.ts';
+import { controlPlanes, isControlPlane, isEtcdMember, isNode, isServer, leasesInEtcd } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
@@ -144,27 +144,49 @@ function fieldChanges(context: Context): SlipwayError[] {
 }
 
 /** A node has its name for life: it stands in its certificates, in the API, and in etcd. */
-function nameChanges({ cluster: { hosts }, facts }: Context): SlipwayError[] {
-  return hosts.flatMap(({ name }) => {
-    const was = facts[name]?.cluster?.host;
-    if (was === undefined || was === name) return [];
-    const isAnother = hosts.some((host) => host.name === was);
-    return [
-      isAnother
-        ? new SlipwayError(`${name} was installed as ${was}, which is another host of the cluster file: its disk is a copy`, {
-            code: 'HOST_CLONED',
-            category: 'refused',
-            where: { host: name },
-            hint: `install its system anew, or give it back with slipway reset --limit ${name}; then add it: slipway join ${name}`,
-          })
-        : new SlipwayError(`${name} was installed as ${was}, and a node keeps its name`, {
-            code: 'NODE_RENAMED',
-            category: 'refused',
-            where: { host: name },
-            hint: `write name: ${was} again; for another name take it out first (slipway remove ${was}), then slipway join ${name}`,
-          }),
-    ];
-  });
+function nameChanges(context: Context): SlipwayError[] {
+  return context.cluster.hosts.flatMap((host) => nameChange(context, host) ?? []);
+}
+
+/** Whether the host of that name says so too; then the other one is a copy of it, and else it may be that very host. */
+const isItself = ({ facts }: Context, name: string): boolean => facts[name]?.cluster?.host === name;
+
+function nameChange(context: Context, { name }: Host): SlipwayError | undefined {
+  const was = context.facts[name]?.cluster?.host;
+  if (was === undefined || was === name) return undefined;
+  if (!context.cluster.hosts.some((host) => host.name === was))
+    return new SlipwayError(`${name} was installed as ${was}, and a node keeps its name`, {
+      code: 'NODE_RENAMED',
+      category: 'refused',
+      where: { host: name },
+      hint: `write name: ${was} again; for another name take it out then (slipway remove ${was}), and slipway join it anew`,
+    });
+  const isCopy = isItself(context, was);
+  return new SlipwayError(
+    `${name} was installed as ${was}, which is another host of the cluster file${isCopy ? ': its disk is a copy' : ''}`,
+    {
+      code: 'HOST_CLONED',
+      category: 'refused',
+      where: { host: name },
+      hint: isCopy
+        ? `install its system anew, or give it back with slipway reset --limit ${name}; then add it: slipway join ${name}`
+        : `its address may lead to ${was}: correct the addresses in the cluster file. If its disk is a copy of that host's, install its system anew`,
+    },
+  );
+}
+
+/** Under another name a host would be wiped without being drained or leaving etcd. Throws NODE_RENAMED, HOST_CLONED (refused). */
+export function refuseMistaken(context: Context): void {
+  const [error] = plannedHosts(context).flatMap((host) => nameChange(context, host) ?? []);
+  if (error) throw error;
+}
+
+/** Whatever it was, a host can be given back; but not a server that is meant to stay, for another one. Throws HOST_CLONED (refused). */
+export function refuseMistakenServer(context: Context): void {
+  const leaving = plannedHosts(context);
+  const missed = context.cluster.hosts.filter((host) => isServer(host) && !leaving.includes(host) && !isItself(context, host.name));
+  const mistaken = leaving.find((host) => missed.some(({ name }) => name === context.facts[host.name]?.cluster?.host));
+  if (mistaken) throw nameChange(context, mistaken)!;
 }
 
 /** The others go on asking a member at the address that they know; and at another one it would be added as if it were new. */

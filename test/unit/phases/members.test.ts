@@ -3,6 +3,7 @@ import { apply } from '../../../playbooks/apply.ts';
 import { remove } from '../../../playbooks/remove.ts';
 import { join } from '../../../playbooks/join.ts';
 import { API_ENDPOINT_UNIT } from '../../../src/components/api-endpoint.ts';
+import { HAS_SERVED } from '../../../src/components/etcd.ts';
 import { FORWARDING_UNIT, LET_IN } from '../../../src/components/forwarding.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
@@ -134,8 +135,29 @@ describe('members of etcd', () => {
     // The first installation was interrupted: its members were told of each other, and wait.
     const founding = makePlan(apply, controlPlanes([]), {}).steps.filter(({ host }) => host === 'cp-1');
     const states = statesAfter(founding, {});
-    states['cp-1'] = { ...states['cp-1']!, probes: { [MEMBERS_PROBE.name]: 'data' } };
-    expect(() => etcdSteps({ ...context, states })).not.toThrow();
+    const begun = { ...states['cp-1']!, probes: { [MEMBERS_PROBE.name]: 'data' } };
+    expect(() => etcdSteps({ ...context, states: { ...states, 'cp-1': begun } })).not.toThrow();
+    // It has had a quorum: the others were installed anew.
+    const served = { ...begun, files: { ...begun.files, [HAS_SERVED]: { sha256: '', mode: '0644', owner: 'root:root' } } };
+    expect(() => etcdSteps({ ...context, states: { 'cp-1': served } })).toThrow(
+      expect.objectContaining({ hint: expect.stringContaining('restore --from-member cp-1') }),
+    );
+  });
+
+  test('that have never started are told of each other anew when the cluster file was corrected', () => {
+    const context = controlPlanes([]);
+    const left = { ...emptyState, files: { '/etc/etcd/bootstrap.env': { sha256: 'old', mode: '0600', owner: 'root:root' } } };
+    const steps = etcdSteps({ ...context, states: { ...context.states, 'cp-1': left } });
+    expect(steps.map(({ id }) => id)).toContain('cp-1/etcd/file/etc/etcd/bootstrap.env');
+  });
+
+  test('that were added and have never started, and so have no name, are taken out with their host', () => {
+    const context = running(controlPlanes(['cp-1', 'w-1'], { data: ['cp-1'], limit: ['w-1'] }));
+    const { probes } = context.states['cp-1']!;
+    const told = probes[MEMBERS_PROBE.name]!.replace(/started, w-1, (\S+) .*/, 'unstarted, , $1 , true');
+    const states = { ...context.states, 'cp-1': { ...context.states['cp-1']!, probes: { ...probes, [MEMBERS_PROBE.name]: told } } };
+    const { steps } = makePlan(remove({ dead: false, force: false, timeout: 300 }), { ...context, states }, states);
+    expect(steps.map(({ summary }) => summary)).toContain('take w-1 out of etcd');
   });
 
   test.each([

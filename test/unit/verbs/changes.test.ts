@@ -5,7 +5,7 @@ import type { Context } from '../../../src/phases/context/context.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
-import { refuseChanges } from '../../../src/verbs/guards/changes.ts';
+import { refuseChanges, refuseMistaken, refuseMistakenServer } from '../../../src/verbs/guards/changes.ts';
 import { strayWarnings } from '../../../src/verbs/guards/strays.ts';
 import { contextOf } from '../phases/context.ts';
 
@@ -114,24 +114,36 @@ describe('what a running cluster cannot change', () => {
   });
 
   describe('who its hosts are', () => {
-    const installedAs = (host: string, was: string): Context => {
-      const of = contextOf();
+    const installedAs = (host: string, was: string, of = contextOf()): Context => {
       return { ...of, facts: { ...of.facts, [host]: { ...of.facts[host]!, cluster: { name: 'kubernetes', host: was } } } };
     };
 
     test('another name', () => {
       expect(refusals(installedAs('w-1', 'w-1'))).toEqual([]);
       expect(refusals(installedAs('w-1', 'db-1'))).toEqual([
-        'NODE_RENAMED w-1 was installed as db-1, and a node keeps its name -> write name: db-1 again; for another name take it out first (slipway remove db-1), then slipway join w-1',
+        'NODE_RENAMED w-1 was installed as db-1, and a node keeps its name -> write name: db-1 again; for another name take it out then (slipway remove db-1), and slipway join it anew',
       ]);
     });
 
     test('a copy of another host', () => {
-      expect(refusals(installedAs('w-1', 'w-2'))).toEqual([
+      expect(refusals(installedAs('w-1', 'w-2', installedAs('w-2', 'w-2')))).toEqual([
         expect.stringContaining(
           'HOST_CLONED w-1 was installed as w-2, which is another host of the cluster file: its disk is a copy -> install its system anew',
         ),
       ]);
+    });
+
+    test('is not removed under another name', () => {
+      expect(() => refuseMistaken({ ...installedAs('w-1', 'db-1'), limit: ['w-1'] })).toThrow('was installed as db-1');
+      expect(() => refuseMistaken({ ...installedAs('w-1', 'db-1'), limit: ['w-2'] })).not.toThrow();
+    });
+
+    test('two addresses that were mixed up lead to no reset of the control plane for a worker', () => {
+      const swapped = installedAs('w-1', 'cp-1', installedAs('cp-1', 'w-1'));
+      expect(refusals(swapped)).toEqual(Array(2).fill(expect.stringContaining('correct the addresses')));
+      expect(() => refuseMistakenServer({ ...swapped, limit: ['w-1'] })).toThrow('w-1 was installed as cp-1');
+      expect(() => refuseMistakenServer(swapped)).not.toThrow();
+      expect(() => refuseMistakenServer({ ...installedAs('w-1', 'cp-1', installedAs('cp-1', 'cp-1')), limit: ['w-1'] })).not.toThrow();
     });
 
     test('another address of a member of etcd', () => {
