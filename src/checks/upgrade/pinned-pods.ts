@@ -20,23 +20,36 @@ export const pinnedPods: UpgradeCheck = {
   id: 'pinned-pods',
   title: 'Pods under a disruption budget have another node to go to',
   probe: PROBE,
-  run({ drained, told, ...observed }) {
+  run({ drained, batches = [], told, ...observed }) {
     const open = [...(registeredNodes(observed)?.values() ?? [])].filter(({ ready, cordoned }) => ready === 'True' && !cordoned);
-    const pinned = told
+    const pods = told
       .flatMap(podIn)
-      .filter(({ node, placement }) => drained.includes(node) && !open.some((other) => other.name !== node && canRunOn(placement, other)));
-    return [...groupBy(pinned, ({ budget }) => budget)].flatMap(([budget, pods]) => {
-      const { allowed } = pods[0]!;
-      const stuck = [...groupBy(pods, ({ node }) => node)].flatMap(([node, here]) => (here.length > allowed ? [node] : []));
-      if (stuck.length === 0) return [];
-      return finding(
-        'error',
-        `the disruption budget ${budget} lets ${allowed} of its pods be away, and more than that can run on no other node than ${several(stuck)}`,
-        'give them a second node (see their nodeSelector, affinity and tolerations), or let more be away',
-      );
+      .filter(({ node }) => drained.includes(node))
+      .map((pod) => ({ ...pod, places: open.filter((other) => canRunOn(pod.placement, other)).map(({ name }) => name) }));
+    return [...groupBy(pods, ({ budget }) => budget)].flatMap(([budget, held]) => {
+      const what = `the disruption budget ${budget} lets ${held[0]!.allowed} of its pods be away, and more than that can run on no other node than`;
+      const alone = [...new Set(held.map(({ node }) => node))].flatMap((node) => stuckAmong([node], held));
+      if (alone.length > 0)
+        return finding(
+          'error',
+          `${what} ${several(alone)}`,
+          'give them a second node (see their nodeSelector, affinity and tolerations), or let more be away',
+        );
+      const together = batches.flatMap((batch) => stuckAmong(batch, held));
+      if (together.length === 0) return [];
+      return finding('error', `${what} ${several(together)}, which are drained at once`, 'take one node at a time: --max-unavailable 1');
     });
   },
 };
+
+/** Of nodes that are cordoned together. One that gets empty has its turn and takes pods again: they are stuck if the budget can be used up before any is. */
+function stuckAmong(batch: readonly string[], pods: readonly { node: string; allowed: number; places: readonly string[] }[]): string[] {
+  const pinned = pods.filter(({ node, places }) => batch.includes(node) && places.every((place) => batch.includes(place)));
+  const nodes = [...new Set(pinned.map(({ node }) => node))];
+  if (nodes.length === 0) return [];
+  if (nodes.length < batch.length) return stuckAmong(nodes, pinned);
+  return pinned.length - nodes.length >= pinned[0]!.allowed ? nodes : [];
+}
 
 function podIn(line: string): { budget: string; allowed: number; node: string; placement: Placement }[] {
   const [head = '', node = '', owners = '', selector, affinity, tolerations] = line.split('\t');

@@ -41,6 +41,7 @@ const changesAtOnce = (context: Context, component: Component): boolean =>
 
 /** The turn of a node: what is restarted in it, and what must be well before. */
 interface Turn {
+  batch: number;
   restarted: readonly Component[];
   after: readonly StepId[];
 }
@@ -70,7 +71,7 @@ const turnsOf = oncePerContext((context): ReadonlyMap<Host, Turn> => {
         const components = restarted.get(host)!.map(({ component }) => component);
         // Its gate asks through its load balancer, which may know the API servers by addresses that are gone.
         const reload = components.includes(apiEndpoint) || nodesFirst(context) ? [] : [reloadStep(host)];
-        return [host, { restarted: components, after: [...after, ...reload] }];
+        return [host, { batch: i, restarted: components, after: [...after, ...reload] }];
       });
     }),
   );
@@ -88,6 +89,9 @@ function ofObserver(context: Context, host: Host, step: (observer: Host, host: H
 
 /** What is waited for before a node is drained for its turn; undefined: it has none. */
 export const beforeTurn = (context: Context, host: Host): readonly StepId[] | undefined => turnsOf(context).get(host)?.after;
+
+/** The same for nodes that have their turns together. */
+export const batchOf = (context: Context, host: Host): number | undefined => turnsOf(context).get(host)?.batch;
 
 /** Whether something that serves is restarted on a node. */
 export const hasTurn = (context: Context, host: Host): boolean => turnsOf(context).has(host);

@@ -1,3 +1,4 @@
+import { groupBy } from '../../base/group.ts';
 import { quote } from '../../base/quote.ts';
 import { KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
@@ -7,7 +8,7 @@ import { CORDONED, registeredNodes } from '../../view/nodes.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
 import { isDrained } from '../rollout/away.ts';
-import { beforeTurn } from '../rollout/batches.ts';
+import { batchOf, beforeTurn } from '../rollout/batches.ts';
 import { drainScript } from '../steps/drain.ts';
 import { drainStep, readyStep, uncordonStep } from '../steps/step-ids.ts';
 
@@ -71,3 +72,7 @@ ${drainScript({ node: host.name, force, timeout, kubelet: true })}`,
 /** The nodes whose pods move elsewhere before their turns. */
 export const drainedNodes = (context: Context): Host[] =>
   plannedHosts(context).filter((host) => beforeTurn(context, host) !== undefined && isDrained(context, host));
+
+/** Their names, by who is cordoned together. */
+export const drainedBatches = (context: Context): string[][] =>
+  [...groupBy(drainedNodes(context), (host) => batchOf(context, host)).values()].map((hosts) => hosts.map(({ name }) => name));

@@ -1,7 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { isSlipwayError, SlipwayErrors } from '../../../src/base/errors.ts';
+import { pinnedPods } from '../../../src/checks/upgrade/pinned-pods.ts';
+import type { Rehearsal } from '../../../src/checks/upgrade/rehearsal.ts';
 import type { EngineEvent } from '../../../src/engine/events.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
+import { drainedBatches } from '../../../src/phases/upgrade/drain-nodes.ts';
 import type { Runner } from '../../../src/remote/runner.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { rehearse } from '../../../src/verbs/guards/rehearsal.ts';
@@ -63,6 +66,25 @@ describe('the rehearsal of an upgrade', () => {
     const pod = `default/web 1\tw-1\tReplicaSet\t${placement}\n`;
     expect((await rehearsed(`@check pinned-pods\n${pod}${pod}`)).refused).toEqual(stuck ? ['UPGRADE_PINNED_PODS'] : []);
     expect((await rehearsed(`@check pinned-pods\n${pod}`)).refused).toEqual([]);
+  });
+
+  test.each([
+    ['both hold some back', [['w-1', 'w-2']], 1, 'w-1 w-1 w-2 w-2', true],
+    ['what may be away can be taken from both', [['w-1', 'w-2']], 2, 'w-1 w-1 w-2 w-2', true],
+    ['the first that goes empties its node', [['w-1', 'w-2']], 1, 'w-1 w-2', false],
+    ['one has none, and comes back', [['w-1', 'w-2']], 1, 'w-1 w-1 w-1', false],
+    ['they have their turns one by one', [['w-1'], ['w-2']], 1, 'w-1 w-1 w-2 w-2', false],
+  ])('sees whether the only two nodes for the pods of a budget wait for each other: %s', (...[, batches, allowed, nodes, stuck]) => {
+    const told = nodes.split(' ').map((node) => `default/web ${allowed}\t${node}\tReplicaSet\t\t\t`);
+    const found = pinnedPods.run({ ...going('1.36.3', '1.37.2'), drained: batches.flat(), batches, told } as unknown as Rehearsal);
+    expect(found).toMatchObject(stuck ? [{ severity: 'error', hint: expect.stringContaining('--max-unavailable 1') }] : []);
+  });
+
+  test('knows which nodes are drained at once', () => {
+    const context = going('1.36.3', '1.37.2');
+    const cluster = { ...context.cluster, rollout: { ...context.cluster.rollout, maxUnavailable: 2 } };
+    expect(drainedBatches(context)).toEqual([['cp-1'], ['w-1'], ['w-2']]);
+    expect(drainedBatches({ ...context, cluster })).toEqual([['cp-1'], ['w-1', 'w-2']]);
   });
 
   test('leaves out the check that is named, and no other', async () => {
