@@ -31,4 +31,21 @@ const takenFlags: Rule = {
     ),
 };
 
-export const flagRules: readonly Rule[] = [takenFlags];
+const LOGS = '/var/log/kubernetes';
+
+const auditLogPath: Rule = {
+  needs: [],
+  check: ({ components }) => {
+    const path = components['kube-apiserver']?.args['audit-log-path'] ?? '';
+    if (path === '' || path === '-' || (path.startsWith(`${LOGS}/`) && !path.includes('/../'))) return [];
+    return [
+      {
+        path: ['spec', 'components', 'kube-apiserver', 'args', 'audit-log-path'],
+        message: `kube-apiserver may write nowhere but in ${LOGS}, and would not start`,
+        hint: 'Name a file there, or "-" for the journal. Another disk can be mounted there.',
+      },
+    ];
+  },
+};
+
+export const flagRules: readonly Rule[] = [takenFlags, auditLogPath];

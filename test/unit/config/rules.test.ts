@@ -711,3 +711,12 @@ test('a thousand hosts fit into a network that is made for them', () => {
     '2:3 spec.network.podCidr: 10.244.0.0/16 in parts of /24 has room for 256 nodes, and there are 1000 | podCidr cannot be changed later: use a larger one, such as 10.240.0.0/13.',
   ]);
 });
+
+const flagged = (component: string, flag: string): string => spec(`components: { ${component}: { args: { ${flag} } } }`);
+
+test('an audit log is where the API server may write', () => {
+  const at = (path: string): string => flagged('kube-apiserver', `audit-log-path: "${path}"`);
+  for (const path of ['/var/log/audit.log', '/var/log/kubernetes-audit.log', '/var/log/kubernetes/../audit.log', 'audit.log'])
+    expect(problemsOf(at(path))).toEqual([expect.stringContaining('may write nowhere but in /var/log/kubernetes')]);
+  for (const path of ['/var/log/kubernetes/api.log', '-', '']) expect(warningsOf(at(path))).toEqual([]);
+});
