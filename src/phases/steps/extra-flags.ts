@@ -11,7 +11,9 @@ const nameOf = (item: string): string => item.split('=')[0]!;
 
 /** The user's own flags win over ours, and in a list each item does. */
 export function withExtra(flags: readonly Flag[], extra: Readonly<Record<string, string>>): Flag[] {
-  const disabled = itemsOf(extra['disable-admission-plugins']);
+  // EventRateLimit ends the API server unless that file has a section for it.
+  const unconfigured = 'admission-control-config-file' in extra ? ['EventRateLimit'] : [];
+  const disabled = [...itemsOf(extra['disable-admission-plugins']), ...unconfigured];
   const kept = flags.flatMap((flag): Flag[] => {
     const { name, value } = flag;
     if (!LISTS.includes(name)) return name in extra || (GIVES_WAY[name] ?? name) in extra ? [] : [flag];

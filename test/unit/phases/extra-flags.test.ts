@@ -20,6 +20,16 @@ test.each<[string, Record<string, string>, Record<string, string | undefined>]>(
     { 'disable-admission-plugins': 'EventRateLimit' },
     { 'enable-admission-plugins': 'NodeRestriction', 'disable-admission-plugins': 'EventRateLimit' },
   ],
+  [
+    'a plugin that needs our file of admission goes with it',
+    { 'admission-control-config-file': '/a' },
+    { 'admission-control-config-file': '/a', 'enable-admission-plugins': 'NodeRestriction' },
+  ],
+  [
+    'and stays for who names it',
+    { 'admission-control-config-file': '/a', 'enable-admission-plugins': 'EventRateLimit' },
+    { 'admission-control-config-file': '/a' },
+  ],
   ['a gate wins over that gate', { 'feature-gates': 'B=false,C=true' }, { 'feature-gates': 'A=true,B=false,C=true' }],
   [
     'a file of authorizers stands alone',
