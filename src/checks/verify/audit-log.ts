@@ -1,7 +1,7 @@
 import { quote } from '../../base/quote.ts';
 import { controlPlanes, isControlPlane, KUBECTL } from '../../components/topology.ts';
 import { asked } from './health.ts';
-import { count, failing, flagOf, verdict, type VerifyCheck } from './verify.ts';
+import { count, failing, flagOf, verdict, warning, type VerifyCheck } from './verify.ts';
 
 const FLAG = { component: 'kube-apiserver', flag: 'audit-log-path' };
 
@@ -24,13 +24,15 @@ else echo silent; fi`;
   },
   run(context) {
     const hosts = asked(context);
+    // It may well leave out who only reads.
+    const ownPolicy = context.cluster.components[FLAG.component]?.args['audit-policy-file'] !== undefined;
     const findings = hosts.flatMap((host) => {
       const said = context.seen(host)!;
       // A server that does not answer has a check of its own.
       if (/^(?:written|.*silent)$/m.test(said)) return [];
       const path = logOf(flagOf(context, host, FLAG))!;
       return [
-        failing(host.name, `a request is not found in the audit log ${path}`, {
+        (ownPolicy ? warning : failing)(host.name, `a request is not found in the audit log ${path}`, {
           evidence: said,
           hint: 'look at --audit-log-path and --audit-policy-file of kube-apiserver, and whether the disk is full',
         }),

@@ -720,3 +720,10 @@ describe('privileged pods', () => {
     expect([check.applies!(context()), check.applies!(context({ cluster: withArgs('allow-privileged: false') }))]).toEqual([true, false]);
   });
 });
+
+test('a request that is not in the audit log is a fault, unless the policy is the cluster’s own', () => {
+  const printed = { 'cp-1': '-rw------- 1 root root 0 audit.log' };
+  const cluster = clusterOf('  components: { kube-apiserver: { args: { audit-policy-file: /etc/policy.yaml } } }');
+  expect(ask('audit-log', { printed }).ok).toBe('fail');
+  expect(ask('audit-log', { printed, cluster }).ok).toBe('warn');
+});
