@@ -19,12 +19,14 @@ export function leadingCheck(component: 'kube-controller-manager' | 'kube-schedu
     covers: isControlPlane,
     probe(host, context) {
       if (!isControlPlane(host)) return undefined;
+      const health = healthProbe(context, { host, component })!;
+      if (!takesLease(context.cluster.components[component]?.args)) return health;
       const wait = {
         PATIENCE: context.patience,
         TAKEOVER: context.patience === 0 ? 0 : Math.max(context.patience, TAKEOVER),
         FRESH: LEASE,
       };
-      return `${healthProbe(context, { host, component })!}\n${scriptOf('checks/leader', { KUBECTL, COMPONENT: component, ...wait })}`;
+      return `${health}\n${scriptOf('checks/leader', { KUBECTL, COMPONENT: component, ...wait })}`;
     },
     run(context) {
       const findings = [...healthFindings(context, component), ...leaseFindings(context, component)];
@@ -35,6 +37,12 @@ export function leadingCheck(component: 'kube-controller-manager' | 'kube-schedu
       });
     },
   };
+}
+
+/** The one that bears its name. False is spelled as Go's ParseBool takes it. */
+function takesLease(args: Readonly<Record<string, string>> = {}): boolean {
+  const isMoved = 'leader-elect-resource-name' in args || 'leader-elect-resource-namespace' in args;
+  return !isMoved && !/^(?:false|f|0)$/i.test(args['leader-elect'] ?? '');
 }
 
 const leaseSchema = z.object({ spec: z.object({ holderIdentity: z.string().optional() }).optional() });

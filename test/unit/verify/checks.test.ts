@@ -450,6 +450,16 @@ describe('leaders', () => {
     expect(ask('scheduler', { printed: { 'cp-1': text } }).message).toMatch(message);
   });
 
+  test.each([
+    ['leader-elect: true', true],
+    ['leader-elect: false', false],
+    ['leader-elect-resource-name: other', false],
+  ])('are asked for the usual lease only where they take it: %s', (flag, asks) => {
+    const known = context({ cluster: clusterOf(`  components: { kube-scheduler: { args: { ${flag} } } }`) });
+    const probe = verifyChecks.find(({ id }) => id === 'scheduler')!.probe!(known.cluster.hosts[0]!, known)!;
+    expect([probe.includes('/healthz'), probe.includes('@lease')]).toEqual([true, asks]);
+  });
+
   test('are not judged by a lease that nobody can read', () => {
     expect(ask('scheduler', { printed: { 'cp-1': 'HTTP 200\nok\n@lease - The connection to the server was refused' } }).ok).toBe('pass');
   });
