@@ -30,7 +30,7 @@ import { scheduling } from './scheduling.ts';
 import { services } from './services.ts';
 import { units } from './units.ts';
 import { probeHosts, type Seen } from './probe.ts';
-import { tryOut } from './trial.ts';
+import { alwaysPulls, tryOut } from './trial.ts';
 import {
   failing,
   list,
@@ -92,7 +92,9 @@ export interface VerifyOptions {
 
 /** Looks at hosts and cluster at the same time, and answers in the order of the checks. Nothing of it stays in the cluster. */
 export async function verify(context: VerifyContext, { deep, suffix }: VerifyOptions, checks = verifyChecks): Promise<Answer[]> {
-  const due = checks.filter((check) => (deep || !check.deep) && (check.applies?.(context) ?? true));
+  // One check says why there is no trial: the others would count as untried, which is no success.
+  const possible = alwaysPulls(context) ? checks.filter((check) => !check.trial || check === pods) : checks;
+  const due = possible.filter((check) => (deep || !check.deep) && (check.applies?.(context) ?? true));
   for (const { id, title } of due) context.emit({ code: 'check.started', id, title });
   const looking = probeHosts(context, due);
   const trying = tryOut(context, { checks: due, suffix });

@@ -1,6 +1,6 @@
 import { isNode } from '../../components/topology.ts';
-import { DENIED, EXEMPT, UNANSWERED } from './trial.ts';
-import { count, failing, notTried, verdict, type VerifyCheck } from './verify.ts';
+import { DENIED, EXEMPT, PULLS, UNANSWERED } from './trial.ts';
+import { count, failing, notTried, verdict, warning, type VerifyCheck } from './verify.ts';
 
 /** What a pod that does not start says, and what it points to. */
 const signs: readonly (readonly [RegExp, string])[] = [
@@ -24,6 +24,10 @@ export const pods: VerifyCheck = {
   run({ trial, cluster, unread }) {
     if (unread.length === 0 && !cluster.hosts.some(isNode)) return notTried('no node is installed yet');
     if (trial.problem === UNANSWERED) return notTried(UNANSWERED);
+    if (trial.problem === PULLS) {
+      const hint = 'see with pods of your own that they start, and reach each other, Services and DNS';
+      return verdict([warning([], `${PULLS}, so all checks that need the trial are left out`, { hint })], { message: '' });
+    }
     if (trial.observer === undefined) {
       const hint = DENIED.test(trial.evidence ?? '') ? EXEMPT : 'look at what the checks of the API server and etcd say';
       return verdict([failing([], trial.problem ?? 'there is no trial', { hint, evidence: trial.evidence })], { message: '' });

@@ -21,6 +21,12 @@ export const DENIED = /denied (the )?request/;
 export const EXEMPT =
   'exempt namespaces with the label slipway.dev/verify from that policy: they are there for some seconds, to try the cluster out';
 
+/** That plugin overwrites `imagePullPolicy: Never`, and no registry has the tags under which nodes keep our images. */
+export const alwaysPulls = ({ cluster }: VerifyContext): boolean =>
+  /\bAlwaysPullImages\b/.test(cluster.components['kube-apiserver']?.args['enable-admission-plugins'] ?? '');
+
+export const PULLS = 'the admission plugin AlwaysPullImages lets no pod start from an image that only the nodes have';
+
 const PORT = 8080;
 /** Seconds that a pod may need to start when everything works. */
 export const POD_START = 20;
@@ -43,6 +49,7 @@ export async function tryOut(
     calls: {},
     work: {},
   };
+  if (alwaysPulls(context)) return { ...last, problem: PULLS };
   for (const observer of controlPlanes(context.cluster)) {
     last = await tryFrom(context, { checks, namespace, observer });
     if (last.observer !== undefined || context.stop.aborted) return last;

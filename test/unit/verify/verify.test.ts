@@ -116,3 +116,13 @@ test('ids are unique and are file names', () => {
   expect(new Set(ids).size).toBe(ids.length);
   for (const id of ids) expect(id).toMatch(/^[a-z]+(-[a-z]+)*$/);
 });
+
+test('no pod is tried where each would have to pull its image, and one warning says so', async () => {
+  const cluster = clusterOf(
+    '  components: { kube-apiserver: { args: { enable-admission-plugins: "NodeRestriction, AlwaysPullImages" } } }',
+  );
+  const tried = verifyChecks.filter(({ trial }) => trial);
+  expect(await verify(context({ cluster }), { deep: true, suffix: 'abc' }, tried)).toMatchObject([
+    { id: 'pods', ok: 'warn', message: expect.stringContaining('AlwaysPullImages') },
+  ]);
+});
