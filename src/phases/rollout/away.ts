@@ -15,13 +15,15 @@ export const isDrained = (context: Context, host: Host): boolean =>
 
 /** Whether another node can have its pods; with nowhere to go, they go on running through it. */
 function hasOthers(context: Context, host: Host): boolean {
+  // What was tainted by hand may have pods from before.
+  const tolerated = writtenTaints(host);
   return context.cluster.hosts.some(
     (other) =>
       other !== host &&
       isNode(other) &&
       !isAway(context, other) &&
       !isCordoned(context, other) &&
-      (!isTainted(context, other) || isSetApart(host)),
+      hardTaints(context, other).every((taint) => tolerated.includes(taint)),
   );
 }
 
@@ -31,13 +33,14 @@ function isCordoned(context: Context, { name }: Host): boolean {
   return node !== undefined && node.cordoned && !node.cordonedByUs;
 }
 
-/** As a control plane that is no worker: its pods tolerate that. */
-const isSetApart = (host: Host): boolean => nodeTaints(host).some(({ effect }) => effect !== 'PreferNoSchedule');
+const writtenTaints = (host: Host): string[] => nodeTaints(host).map(({ key, value, effect }) => `${key}=${value}:${effect}`);
 
 /** By the cluster file, or by hand. Kubernetes' own taints come and go with what a node is like at the moment. */
-function isTainted(context: Context, host: Host): boolean {
+function hardTaints(context: Context, host: Host): string[] {
   const found = registeredNodes(context)?.get(host.name)?.taints ?? [];
-  return isSetApart(host) || found.some((taint) => !taint.startsWith('node.kubernetes.io/') && !taint.endsWith(':PreferNoSchedule'));
+  return [...writtenTaints(host), ...found].filter(
+    (taint) => !taint.startsWith('node.kubernetes.io/') && !taint.endsWith(':PreferNoSchedule'),
+  );
 }
 
 function changesMinor(context: Context, host: Host): boolean {

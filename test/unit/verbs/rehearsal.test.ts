@@ -107,6 +107,18 @@ describe('the rehearsal of an upgrade', () => {
     expect(refused).toEqual(moves ? ['UPGRADE_LONE_PODS'] : []);
   });
 
+  test.each([
+    ['a taint that it has not', 'dedicated=batch:NoSchedule', false],
+    ['its own taint', 'node-role.kubernetes.io/control-plane=:NoSchedule', true],
+  ])('knows whether the pods of a control plane move where all others have %s', async (_, taint, moves) => {
+    const context = going('1.36.3', '1.37.2');
+    const state = context.states['cp-1']!;
+    const probes = { ...state.probes, [NODES_PROBE.name]: `${state.probes[NODES_PROBE.name]}\ntaint w-1 ${taint}\ntaint w-2 ${taint}` };
+    const changed = { ...context, states: { ...context.states, 'cp-1': { ...state, probes } } };
+    const { refused } = await rehearsed('@check lone-pods\nRunning cp-1 default/alone\n', changed);
+    expect(refused).toEqual(moves ? ['UPGRADE_LONE_PODS'] : []);
+  });
+
   test('does not ask for pods to move where a patch leaves them', async () => {
     expect(await rehearsed('@check budgets\nw-1 default/web-1 web 2 2 2\n', going('1.36.1', '1.36.3'))).toEqual({ refused: [], told: [] });
   });
