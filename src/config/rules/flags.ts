@@ -31,6 +31,33 @@ const takenFlags: Rule = {
     ),
 };
 
+const LOCAL = ['127.0.0.1', '0.0.0.0'];
+
+/** By component and flag, the values with which it still listens where gates, verification and the nodes' load balancers ask. */
+const LISTENING: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
+  'kube-apiserver': { 'secure-port': ['6443'], 'bind-address': ['0.0.0.0'] },
+  'kube-controller-manager': { 'secure-port': ['10257'], 'bind-address': LOCAL },
+  'kube-scheduler': { 'secure-port': ['10259'], 'bind-address': LOCAL },
+  kubelet: { 'healthz-port': ['10248'], 'healthz-bind-address': LOCAL },
+  'kube-proxy': { 'healthz-bind-address': [...LOCAL.map((address) => `${address}:10256`), ...LOCAL] },
+};
+
+const listeningFlags: Rule = {
+  needs: [],
+  check: ({ components }) =>
+    Object.entries(LISTENING).flatMap(([component, flags]) =>
+      Object.entries(flags).flatMap(([flag, allowed]) => {
+        const value = components[component]?.args[flag];
+        if (value === undefined || allowed.includes(value)) return [];
+        return {
+          path: ['spec', 'components', component, 'args', flag],
+          message: `with --${flag}=${value}, ${component} would not listen where Slipway looks for it`,
+          hint: `Remove it, or write ${allowed.join(' or ')}.`,
+        };
+      }),
+    ),
+};
+
 const LOGS = '/var/log/kubernetes';
 
 const auditLogPath: Rule = {
@@ -48,4 +75,4 @@ const auditLogPath: Rule = {
   },
 };
 
-export const flagRules: readonly Rule[] = [takenFlags, auditLogPath];
+export const flagRules: readonly Rule[] = [takenFlags, listeningFlags, auditLogPath];

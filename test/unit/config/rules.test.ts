@@ -720,3 +720,18 @@ test('an audit log is where the API server may write', () => {
     expect(problemsOf(at(path))).toEqual([expect.stringContaining('may write nowhere but in /var/log/kubernetes')]);
   for (const path of ['/var/log/kubernetes/api.log', '-', '']) expect(warningsOf(at(path))).toEqual([]);
 });
+
+test.each([
+  ['kube-apiserver', 'secure-port', '8443', '6443'],
+  ['kube-apiserver', 'bind-address', '127.0.0.1', '0.0.0.0'],
+  ['kube-controller-manager', 'secure-port', '0', '10257'],
+  ['kube-controller-manager', 'bind-address', '10.0.0.1', '0.0.0.0'],
+  ['kube-scheduler', 'secure-port', '10260', '10259'],
+  ['kube-scheduler', 'bind-address', '10.0.0.1', '127.0.0.1'],
+  ['kubelet', 'healthz-port', '0', '10248'],
+  ['kubelet', 'healthz-bind-address', '10.0.0.1', '0.0.0.0'],
+  ['kube-proxy', 'healthz-bind-address', '0.0.0.0:10266', '0.0.0.0:10256'],
+])('%s listens where it is asked for its health: --%s', (...[component, flag, refused, allowed]) => {
+  expect(problemsOf(flagged(component, `${flag}: ${refused}`))).toEqual([expect.stringContaining(`--${flag}=${refused}`)]);
+  expect(warningsOf(flagged(component, `${flag}: ${allowed}`))).toEqual([]);
+});
