@@ -1,8 +1,9 @@
 import { imageReference } from '../artifacts/catalogue.ts';
 import { sha256Of } from '../base/digest.ts';
-import type { Cluster, CorednsOptions, Taint } from '../config/cluster.ts';
+import type { Cluster, CorednsOptions } from '../config/cluster.ts';
+import { isTolerated } from '../config/taints.ts';
 import type { Component } from './component.ts';
-import { CONTROL_PLANE_TAINT, dnsServiceAddress, isControlPlane, isNode, nodeTaints } from './topology.ts';
+import { dnsServiceAddress, isControlPlane, isNode, nodeTaints } from './topology.ts';
 
 export const coredns: Component = {
   name: 'coredns',
@@ -60,7 +61,3 @@ export function asksNodes(cluster: Cluster): boolean {
   const { forwarders = [], corefile } = optionsOf(cluster);
   return cluster.addons.coredns !== false && (corefile?.includes('/etc/resolv.conf') ?? forwarders.length === 0);
 }
-
-/** As the template says. */
-const isTolerated = ({ key, effect }: Taint): boolean =>
-  effect === 'PreferNoSchedule' || key === 'CriticalAddonsOnly' || (key === CONTROL_PLANE_TAINT.key && effect === 'NoSchedule');

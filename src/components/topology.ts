@@ -1,5 +1,6 @@
 import { nthAddress } from '../config/addresses.ts';
 import type { Cluster, Host, Taint } from '../config/cluster.ts';
+import { CONTROL_PLANE_TAINT } from '../config/taints.ts';
 import { bug } from '../base/errors.ts';
 import { once } from '../base/once.ts';
 import type { Facts } from '../facts/facts.ts';
@@ -23,9 +24,6 @@ export const isNode = (host: Host): boolean => isControlPlane(host) || host.role
 /** Whether its hostname was changed since it was installed: the node keeps its name. The others have none to override (CIS 4.2.7). */
 export const isRenamed = (host: Host, { hostname, cluster }: Facts): boolean =>
   cluster?.host === host.name && hostname.toLowerCase() !== host.name;
-
-/** What keeps ordinary pods off a control plane that is not a worker too. */
-export const CONTROL_PLANE_TAINT: Taint = { key: 'node-role.kubernetes.io/control-plane', value: '', effect: 'NoSchedule' };
 
 /** All taints that the cluster file means the node to have. */
 export function nodeTaints(host: Host): Taint[] {

@@ -1,4 +1,5 @@
 import type { Problem } from '../problem.ts';
+import { isTolerated } from '../taints.ts';
 import type { Rule } from './rule.ts';
 
 /** Labels that the kubelet sets itself and sets back (kubelet, default labels). */
@@ -69,4 +70,22 @@ const etcdOnlyIsNoNode: Rule = {
     }),
 };
 
-export const nodeRules: readonly Rule[] = [ownLabels, ownTaints, etcdOnlyIsNoNode];
+const placeForAddons: Rule = {
+  needs: ['hosts.roles', 'hosts.address', 'hosts.taints', 'addons'],
+  check: ({ hosts, addons }) => {
+    const wanted = [...(addons.coredns === false ? [] : ['CoreDNS']), ...(addons.metricsServer ? ['metrics-server'] : [])];
+    const nodes = hosts.filter(({ roles }) => roles.some((role) => role !== 'etcd'));
+    if (wanted.length === 0 || nodes.length === 0 || nodes.some(({ taints }) => taints.every(isTolerated))) return [];
+    return [
+      {
+        path: ['spec', 'hosts'],
+        atKey: true,
+        message: `every node has a taint that keeps ${wanted.join(' and ')} away`,
+        hint: 'Leave a node without taints, or give it the key CriticalAddonsOnly in their place.',
+        warning: 'ADDONS_NO_NODE',
+      },
+    ];
+  },
+};
+
+export const nodeRules: readonly Rule[] = [ownLabels, ownTaints, etcdOnlyIsNoNode, placeForAddons];

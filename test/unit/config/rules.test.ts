@@ -735,3 +735,14 @@ test.each([
   expect(problemsOf(flagged(component, `${flag}: ${refused}`))).toEqual([expect.stringContaining(`--${flag}=${refused}`)]);
   expect(warningsOf(flagged(component, `${flag}: ${allowed}`))).toEqual([]);
 });
+
+test.each([
+  ['a=b:NoSchedule', '{}', ['CoreDNS']],
+  ['a=b:NoExecute', '{ coredns: false, metricsServer: true }', ['metrics-server']],
+  ['a=b:NoSchedule', '{ coredns: false }', []],
+  ['a=b:PreferNoSchedule', '{}', []],
+  ['CriticalAddonsOnly=yes:NoExecute', '{ metricsServer: true }', []],
+])('add-ons need a node whose taints they tolerate: %s with %s', (taint, addons, homeless) => {
+  const text = fileOf([control(1, `, taints: ["${taint}"]`), '{ address: 10.0.0.2, taints: ["c=d:NoSchedule"] }'], `addons: ${addons}`);
+  expect(warningsOf(text)).toEqual(homeless.map((name) => expect.stringMatching(`ADDONS_NO_NODE .* keeps ${name} away`)));
+});

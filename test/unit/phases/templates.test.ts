@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { parseAllDocuments } from 'yaml';
 import { apply } from '../../../playbooks/apply.ts';
 import { packageText, templateNames } from '../../../src/base/package-root.ts';
-import { CONTROL_PLANE_TAINT } from '../../../src/components/topology.ts';
+import { CONTROL_PLANE_TAINT } from '../../../src/config/taints.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { createRenderer, unitWord } from '../../../src/phases/context/templates.ts';
