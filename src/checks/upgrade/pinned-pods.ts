@@ -20,7 +20,7 @@ export const pinnedPods: UpgradeCheck = {
   id: 'pinned-pods',
   title: 'Pods under a disruption budget have another node to go to',
   probe: PROBE,
-  run({ drained, batches = [], told, ...observed }) {
+  run({ drained, batches, told, ...observed }) {
     const open = [...(registeredNodes(observed)?.values() ?? [])].filter(({ ready, cordoned }) => ready === 'True' && !cordoned);
     const pods = told
       .flatMap(podIn)

@@ -18,7 +18,7 @@ export interface Rehearsal extends Observed {
   /** Names of the nodes whose pods are to move elsewhere. */
   drained: readonly string[];
   /** The same, by who is cordoned together. */
-  batches?: readonly (readonly string[])[];
+  batches: readonly (readonly string[])[];
   /** What the state directory has issued. */
   inventory: Inventory;
   /** Milliseconds since 1970. */

@@ -6,7 +6,7 @@ import type { Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { artefactNames, isDelivered } from '../../phases/deliver-artifacts.ts';
 import { observerOf } from '../../phases/nodes.ts';
-import { drainedNodes } from '../../phases/upgrade/drain-nodes.ts';
+import { drainedBatches, drainedNodes } from '../../phases/upgrade/drain-nodes.ts';
 import { nodesFrom } from '../../view/nodes.ts';
 import { versionsRunning } from '../../view/upgrades.ts';
 import type { OpenCluster } from '../open/cluster.ts';
@@ -55,6 +55,7 @@ export async function rehearse(
   const known = {
     ...{ cluster, states, facts, inventory, now, to: versions.kubernetes },
     drained: drainedNodes(context).map(({ name }) => name),
+    batches: drainedBatches(context),
     planned: plannedHosts(context),
     awaiting: plannedHosts(context).filter((host) => !artefactNames(context, host).every((name) => isDelivered(context, host, name))),
   };
