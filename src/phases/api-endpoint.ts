@@ -14,7 +14,7 @@ import { controlPlanes, isEtcdMember, KUBECTL, leasesInEtcd, nodeApiServer, noti
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired, type StepId } from '../engine/step.ts';
-import { plannedHosts, type Context } from './context/context.ts';
+import { isBare, plannedHosts, type Context } from './context/context.ts';
 import { memberLists } from './control-plane.ts';
 import { install, type Installation } from './steps/install.ts';
 import { observerOf } from './nodes.ts';
@@ -90,7 +90,9 @@ export const everyApiEndpoint: Phase<Context> = {
  * `changed`: the hosts that come or go.
  */
 export function endpointLists(context: Context, { hosts, changed }: { hosts: readonly Host[]; changed: readonly Host[] }): Desired[] {
-  const limited = { ...context, limit: hosts.map(({ name }) => name), keepsCertificates: true };
+  // One that has nothing yet gets its lists with everything else.
+  const installed = hosts.filter((host) => !isBare(context, host));
+  const limited = { ...context, limit: installed.map(({ name }) => name), keepsCertificates: true };
   const lists = install(limited, component).map((installation) => ({
     ...installation,
     inputs: installation.inputs.filter(isList).map(onItsOwn),

@@ -50,6 +50,7 @@ function running(context: Context): Context {
     name,
     {
       ...state,
+      recorded: { 'prepare-host/state': 'old' },
       units: { [API_ENDPOINT_UNIT]: unit, [FORWARDING_UNIT]: unit },
       files: { ...state.files, [LET_IN]: { sha256: 'old', mode: '0700', owner: 'root:root' } },
     },
@@ -268,7 +269,7 @@ describe('a removal', () => {
   });
 
   test('of a dead host plans nothing there, and lists the API servers anew everywhere else', () => {
-    const context = { ...controlPlanes(all, { limit: ['w-2'] }), observer: 'cp-1' };
+    const context = running(controlPlanes(all, { limit: ['w-2'] }));
     const { 'w-2': _, ...facts } = context.facts;
     const { steps } = makePlan(remove({ dead: true, force: false, timeout: 300 }), { ...context, facts }, context.states);
     expect([...new Set(steps.map(({ host }) => host))].sort()).toEqual(['cp-1', 'w-1']);
@@ -280,6 +281,13 @@ describe('a removal', () => {
         'w-1/api-endpoint/file/etc/slipway/api-endpoint/haproxy.cfg',
       ]),
     );
+  });
+
+  test('writes nothing to a host of the file that is not installed', () => {
+    const all = running(controlPlanes(['cp-1', 'w-2'], { limit: ['w-2'] }));
+    const context = { ...all, states: { ...all.states, 'w-1': emptyState } };
+    const { steps } = makePlan(remove({ dead: true, force: false, timeout: 300 }), context, context.states);
+    expect([...new Set(steps.map(({ host }) => host))]).toEqual(['cp-1']);
   });
 
   test('of a live host stops its API server when nobody is sent there any more', () => {
