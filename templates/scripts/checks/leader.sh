@@ -10,7 +10,11 @@ s_age() {
   s_time=$(printf '%s' "$s_lease" | sed -n 's/.*"renewTime":"\([^"]*\)".*/\1/p')
   [ -n "$s_time" ] || return 1
   s_renewed=$(date -d "$s_time" +%s); s_age=$(($(date +%s) - s_renewed)) s_lost=
-  case $s_lease in *'"holderIdentity":"'"$(hostname)"_*) [ "$s_renewed" -ge "${s_started:-0}" ] || s_lost=lost ;; esac
+  case $s_lease in
+    *'"holderIdentity":"'"$(hostname)"_*) [ "$s_renewed" -ge "${s_started:-0}" ] || s_lost=lost ;;
+    # Given back, and as fresh: the next one takes it in a moment.
+    *'"holderIdentity":""'*) s_lost=lost ;;
+  esac
 }
 case $s_said in 'HTTP 200'*) s_wait=$TAKEOVER ;; *) s_wait=0 ;; esac
 s_from=$(date +%s)
