@@ -6,7 +6,8 @@ import { bootstrapEnvironment, DATA, etcd as component, ETCDCTL, HAS_SERVED, LOC
 import { etcdMembers, isEtcdMember } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import { stepId, waiting, type Desired, type ScriptAction, type StepId } from '../engine/step.ts';
+import { wantedDigest } from '../engine/plan.ts';
+import { stepId, waiting, type Desired, type FileAction, type ScriptAction, type StepId } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { untilDone } from './steps/manifests.ts';
@@ -61,7 +62,10 @@ const isUnfounded = (context: Context): boolean =>
 /** An installation that failed may have left the members of a cluster file that was corrected since. */
 function asFounder(context: Context): (installation: Installation) => Installation {
   const environment = foundingEnvironment(context);
-  return (installation) => ({ ...installation, inputs: installation.inputs.map((step) => bootstrapped(step, environment)) });
+  // Recorded as it is wanted from then on: otherwise its loss would be a wish of the cluster file, and no drift.
+  const anew = (step: Desired): Desired =>
+    isEnvironment(step) ? { ...bootstrapped(step, environment), wanted: wantedDigest(step) } : step;
+  return (installation) => ({ ...installation, inputs: installation.inputs.map(anew) });
 }
 
 /** The only member, when its host has another address than it had. It keeps what others were told of it, whatever it is started with. */
@@ -149,9 +153,12 @@ const forgetMembership = (host: Host): Desired => ({
   action: { kind: 'script', script: `systemctl stop etcd.service\nrm -rf ${DATA}/member ${HAS_SERVED}` },
 });
 
+const isEnvironment = (step: Desired): step is Desired & { action: FileAction } =>
+  step.action.kind === 'file' && step.action.path === ENVIRONMENT;
+
 /** The same step; where it writes what a member starts from for the first time, with the members that it will find. */
 function bootstrapped(step: Desired, environment: string): Desired {
-  if (step.action.kind !== 'file' || step.action.path !== ENVIRONMENT) return step;
+  if (!isEnvironment(step)) return step;
   const { once: _, ...action } = step.action;
   return { ...step, action: { ...action, content: { text: environment } } };
 }

@@ -5,8 +5,9 @@ import { join } from '../../../playbooks/join.ts';
 import { API_ENDPOINT_UNIT } from '../../../src/components/api-endpoint.ts';
 import { HAS_SERVED } from '../../../src/components/etcd.ts';
 import { FORWARDING_UNIT, LET_IN } from '../../../src/components/forwarding.ts';
-import { makePlan } from '../../../src/engine/plan.ts';
+import { makePlan, wantedDigest } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
+import type { Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { healthyMembers, knownMembers, MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
@@ -149,7 +150,9 @@ describe('members of etcd', () => {
     const context = controlPlanes([]);
     const left = { ...emptyState, files: { '/etc/etcd/bootstrap.env': { sha256: 'old', mode: '0600', owner: 'root:root' } } };
     const steps = etcdSteps({ ...context, states: { ...context.states, 'cp-1': left } });
-    expect(steps.map(({ id }) => id)).toContain('cp-1/etcd/file/etc/etcd/bootstrap.env');
+    const recorded = (all: readonly Step[]): string => wantedDigest(all.find(({ id }) => id === 'cp-1/etcd/file/etc/etcd/bootstrap.env')!);
+    // As it is wanted of a member that has started: only then does repair bring it back.
+    expect(recorded(steps)).toBe(recorded(etcdSteps(controlPlanes(['cp-1', 'w-1', 'w-2']))));
   });
 
   test('that were added and have never started, and so have no name, are taken out with their host', () => {
