@@ -13,7 +13,7 @@ import { isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { waiting, type Desired } from '../engine/step.ts';
-import { plannedHosts, stateOf, type Context } from './context/context.ts';
+import { plannedHosts, stateOf, wasRead, type Context } from './context/context.ts';
 import { packageSteps } from './deliver-artifacts.ts';
 import { serves } from './rollout/turn.ts';
 import { installOn, type Installation } from './steps/install.ts';
@@ -32,7 +32,7 @@ export const everyAdmission: Phase<Context> = {
   plan(context) {
     const hasServer = plannedHosts(context).some(isServer);
     if (!hasServer && !isFromElsewhere(context)) return admission.plan(context);
-    const read = context.cluster.hosts.filter(({ name }) => context.facts[name] !== undefined);
+    const read = context.cluster.hosts.filter((host) => wasRead(context, host));
     // For a worker the observer last: a run that goes on after this one sees by it whether all were told.
     const after = hasServer ? [] : read.filter(({ name }) => name !== context.observer).map(admissionStep);
     const others = admissions(context, read).map((step) => (step.host === context.observer ? waiting(step, { after }) : step));

@@ -14,7 +14,7 @@ import { controlPlanes, isEtcdMember, KUBECTL, leasesInEtcd, nodeApiServer, noti
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired, type StepId } from '../engine/step.ts';
-import { isBare, plannedHosts, type Context } from './context/context.ts';
+import { isBare, plannedHosts, wasRead, type Context } from './context/context.ts';
 import { memberLists } from './control-plane.ts';
 import { install, type Installation } from './steps/install.ts';
 import { observerOf } from './nodes.ts';
@@ -80,7 +80,7 @@ const withdrawals = (context: Context): Desired[] =>
 export const everyApiEndpoint: Phase<Context> = {
   ...apiEndpoint,
   plan(context) {
-    const others = context.cluster.hosts.filter((host) => context.facts[host.name] !== undefined && !plannedHosts(context).includes(host));
+    const others = context.cluster.hosts.filter((host) => wasRead(context, host) && !plannedHosts(context).includes(host));
     return [...apiEndpoint.plan(context), ...endpointLists(context, { hosts: others, changed: plannedHosts(context) })];
   },
 };

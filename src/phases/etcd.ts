@@ -8,7 +8,7 @@ import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { wantedDigest } from '../engine/plan.ts';
 import { stepId, waiting, type Desired, type FileAction, type ScriptAction, type StepId } from '../engine/step.ts';
-import { plannedHosts, stateOf, type Context } from './context/context.ts';
+import { plannedHosts, stateOf, wasRead, type Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { untilDone } from './steps/manifests.ts';
 import {
@@ -52,8 +52,6 @@ export const etcd: Phase<Context> = {
     ];
   },
 };
-
-const wasRead = (context: Context, { name }: Host): boolean => context.facts[name] !== undefined;
 
 /** Whether no member has ever started. */
 const isUnfounded = (context: Context): boolean =>

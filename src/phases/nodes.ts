@@ -6,7 +6,7 @@ import { flanneld } from '../components/flanneld.ts';
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { kubelet } from '../components/kubelet.ts';
 import { controlPlanes, isControlPlane, isNode, KUBECTL, leasesInEtcd, nodeTaints } from '../components/topology.ts';
-import { CONTROL_PLANE_TAINT } from '../config/taints.ts';
+import { CONTROL_PLANE_TAINT, taintText } from '../config/taints.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, waiting, type Desired, type ScriptAction } from '../engine/step.ts';
@@ -142,7 +142,7 @@ function settingsOf(host: Host): NodeSettings {
   };
   return {
     labels: Object.entries(labels).map(([key, value]) => `${key}=${value}`),
-    taints: nodeTaints(host).map(({ key, value, effect }) => `${key}=${value}:${effect}`),
+    taints: nodeTaints(host).map(taintText),
   };
 }
 

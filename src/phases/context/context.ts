@@ -63,6 +63,8 @@ export function stateOf(context: Context, host: Host): HostState {
   return context.states[host.name] ?? emptyState;
 }
 
+export const wasRead = (context: Context, { name }: Host): boolean => context.facts[name] !== undefined;
+
 /** Whether it was read, and has no record of any run: nothing was installed there yet, or its system was installed anew. */
 export const isBare = (context: Context, host: Host): boolean =>
   host.name in context.facts && Object.keys(stateOf(context, host).recorded).length === 0;

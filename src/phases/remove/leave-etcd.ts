@@ -6,7 +6,7 @@ import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import { stepId, type Desired } from '../../engine/step.ts';
 import { knownMembers, peerUrl, type Member } from '../../view/members.ts';
-import { plannedHosts, type Context } from '../context/context.ts';
+import { plannedHosts, wasRead, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
 import { untilDone } from '../steps/manifests.ts';
 import { reloadStep, servesStep } from '../steps/step-ids.ts';
@@ -37,7 +37,7 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
           },
           after: [stepOf(context, 'drain', host), ...unlisted],
         };
-        const isThere = !dead && context.facts[host.name] !== undefined;
+        const isThere = !dead && wasRead(context, host);
         const serves = isThere && isControlPlane(host);
         if (!member) return serves ? [stopApi] : [];
         return [

@@ -1,7 +1,7 @@
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import { waiting, type StepId } from '../../engine/step.ts';
-import { plannedHosts, type Context } from '../context/context.ts';
+import { plannedHosts, wasRead, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
 import { removalStep } from '../steps/step-ids.ts';
 
@@ -21,7 +21,7 @@ export const stepOf = (context: Context, what: 'drain' | 'leave-etcd' | 'node', 
 export const staying = (context: Context): Host[] => context.cluster.hosts.filter((host) => !plannedHosts(context).includes(host));
 /** The same with the cluster that is left. */
 export const afterwards = (context: Context): Context => ({ ...context, cluster: { ...context.cluster, hosts: staying(context) } });
-export const reached = (context: Context): Host[] => staying(context).filter(({ name }) => context.facts[name] !== undefined);
+export const reached = (context: Context): Host[] => staying(context).filter((host) => wasRead(context, host));
 
 /** A phase of reset, once the cluster needs the host no more. */
 export function onceLeft(phase: Phase<Context>): Phase<Context> {

@@ -2,6 +2,7 @@ import semver from 'semver';
 import { versionsOn } from '../../components/declare.ts';
 import { isNode, nodeTaints } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
+import { taintText } from '../../config/taints.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { runningOn } from '../../view/running.ts';
 import type { Context } from '../context/context.ts';
@@ -33,7 +34,7 @@ function isCordoned(context: Context, { name }: Host): boolean {
   return node !== undefined && node.cordoned && !node.cordonedByUs;
 }
 
-const writtenTaints = (host: Host): string[] => nodeTaints(host).map(({ key, value, effect }) => `${key}=${value}:${effect}`);
+const writtenTaints = (host: Host): string[] => nodeTaints(host).map(taintText);
 
 /** By the cluster file, or by hand. Kubernetes' own taints come and go with what a node is like at the moment. */
 function hardTaints(context: Context, host: Host): string[] {

@@ -17,6 +17,7 @@ import {
   KUBECTL,
   nodeAddress,
   noticeSeconds,
+  API_PORT,
 } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { reasonFor } from '../../engine/actions/index.ts';
@@ -224,7 +225,7 @@ function apiServes(context: Context, host: Host): string {
   const identity = serves(context, host, API_ENDPOINT_UNIT) ? ENDPOINT_IDENTITY : '';
   return `${running(unit)}
 ${ready} || { echo ${quote(`${unit} runs, and is not ready`)}; exit 1; }
-${ready} ${sh`--server=${`https://${nodeAddress(host)}:6443`}`} --tls-server-name=kubernetes ${identity} || { echo ${quote(`${unit} is ready, and not for the load balancers`)}; exit 1; }
+${ready} ${sh`--server=${`https://${nodeAddress(host)}:${API_PORT}`}`} --tls-server-name=kubernetes ${identity} || { echo ${quote(`${unit} is ready, and not for the load balancers`)}; exit 1; }
 [ ! -s ${KNOWN} ] || [ "$(${CLUSTER})" = "$(cat ${KNOWN})" ] || { echo ${quote(`${unit} is ready, and does not have the objects of this cluster`)}; exit 1; }
 ${returnSeconds(context.cluster) === 0 ? '' : readyFor(unit, returnSeconds(context.cluster))}`;
 }

@@ -2,7 +2,7 @@ import { SlipwayError } from '../../base/errors.ts';
 import { list } from '../../base/words.ts';
 import { controlPlanes, isEtcdMember, isServer, leasesInEtcd } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
-import { plannedHosts, type Context } from '../../phases/context/context.ts';
+import { plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
 import { knownMembers, quorumOf } from '../../view/members.ts';
 import { registeredNodes, removedNodes } from '../../view/nodes.ts';
 
@@ -20,7 +20,7 @@ export function refuseLast(cluster: Cluster, names: readonly string[]): void {
 export function refuseUnknown(context: Context): void {
   const members = knownMembers(context)?.members.map(({ name }) => name) ?? [];
   const names = [...(registeredNodes(context)?.keys() ?? []), ...removedNodes(context), ...members];
-  for (const host of plannedHosts(context).filter(({ name }) => context.facts[name] === undefined)) {
+  for (const host of plannedHosts(context).filter((one) => !wasRead(context, one))) {
     const isKnown = host.named || names.includes(host.name);
     const needsAddress = isServer(host) || leasesInEtcd(context.cluster);
     const lacking = [...(isKnown ? [] : ['name']), ...(needsAddress && host.privateAddress === undefined ? ['privateAddress'] : [])];
