@@ -56,10 +56,14 @@ export function parseManifests(files: readonly ManifestFile[]): Manifests {
   };
 }
 
-/** Equal for the same object, in whatever version of its API it is written. */
-export function identityOf({ apiVersion, kind, namespace = 'default', name }: ManifestObject): string {
-  const group = apiVersion.includes('/') ? apiVersion.slice(0, apiVersion.indexOf('/')) : '';
-  return JSON.stringify([group, kind, namespace === '' ? 'default' : namespace, name]);
+/** Equal for the same kind, in whatever version of its API it is written. */
+export function kindOf({ apiVersion, kind }: Pick<ManifestObject, 'apiVersion' | 'kind'>): string {
+  return `${kind}.${apiVersion.includes('/') ? apiVersion.slice(0, apiVersion.indexOf('/')) : ''}`;
+}
+
+/** Equal for the same object. */
+export function identityOf({ namespace = 'default', name, ...type }: ManifestObject): string {
+  return JSON.stringify([kindOf(type), namespace === '' ? 'default' : namespace, name]);
 }
 
 /** `Deployment demo/web` */

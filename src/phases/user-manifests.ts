@@ -2,12 +2,12 @@ import * as z from 'zod';
 import { sha256Of } from '../base/digest.ts';
 import type { Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
-import { identityOf, nameOf, type ManifestObject } from '../config/manifests.ts';
+import { identityOf, kindOf, nameOf, type ManifestObject } from '../config/manifests.ts';
 import { KUBECTL } from '../components/topology.ts';
 import type { Phase } from '../engine/phase.ts';
 import { RUN } from '../engine/state.ts';
 import { stepId, type Desired } from '../engine/step.ts';
-import { appliedObjects, IF_MADE, MANIFESTS_RECORD, OBJECTS_PROBE } from '../view/objects.ts';
+import { appliedObjects, IF_MADE, MANIFESTS_RECORD, OBJECTS_PROBE, type AppliedObjects } from '../view/objects.ts';
 import { addonSteps } from './addons.ts';
 import { stateOf, type Context } from './context/context.ts';
 import { serverSideApply, untilDone } from './steps/manifests.ts';
@@ -29,6 +29,8 @@ export const userManifests: Phase<Context> = {
     const found = appliedObjects(stateOf(context, observer));
     const digest = sha256Of(manifests.text);
     const wanted = manifests.objects.map(stub);
+    const asKept = keptBy(found);
+    const objects = manifests.objects.map(asKept);
     const edits = editsOf(found, { text: manifests.text, unchanged: false }).filter(({ managers }) =>
       managers.some((manager) => manager.startsWith('kubectl')),
     );
@@ -42,17 +44,18 @@ export const userManifests: Phase<Context> = {
         stdin: [MANIFESTS_TEXT],
         done: {
           probe: OBJECTS_PROBE.name,
-          lines: [`manifests ${digest}`, ...manifests.objects.map((object) => `object ${presence(object)}`)],
+          lines: [`manifests ${digest}`, ...objects.map((object) => `object ${presence(object)}`)],
         },
       },
       // What the user's own may need.
       after: addonSteps(context),
     };
     const stale = found.recorded.filter((line) => !wanted.includes(line));
-    const known = new Set(manifests.objects.map(identityOf));
+    const known = new Set(objects.map(identityOf));
     const isStranger = (object: ManifestObject): boolean => found.present.has(presence(object)) && !found.made.has(presence(object));
     const out = stale
       .flatMap(fromStub)
+      .map(asKept)
       .filter((object) => !known.has(identityOf(object)))
       .sort((a, b) => rank(a) - rank(b));
     const [left, strangers] = [out.filter((object) => !isStranger(object)), out.filter(isStranger)];
@@ -72,6 +75,12 @@ export const userManifests: Phase<Context> = {
 };
 
 const count = (objects: number): string => (objects === 1 ? 'the object' : `${objects} objects`);
+
+/** Rendered charts write a namespace also into objects that belong to none. The cluster ignores it: with another one, or without, it is the same object. */
+function keptBy({ unscoped }: AppliedObjects): (object: ManifestObject) => ManifestObject {
+  const kinds = new Set(unscoped.map(kindOf));
+  return (object) => (kinds.has(kindOf(object)) ? { apiVersion: object.apiVersion, kind: object.kind, name: object.name } : object);
+}
 
 /** What kubectl get and delete take for the object; one line, so that it can be counted and compared. */
 function stub({ apiVersion, kind, namespace, name }: ManifestObject): string {

@@ -26,7 +26,7 @@ const OBJECTS = `${JSON_TEMPLATE}{{range .items}}{{$object := printf "%s/%s/%s" 
 /** Whether the object in the template's dot was made by applying the user's own manifests: nobody writes that who may not write the object itself. */
 export const IF_MADE = `{{$made := false}}{{range .metadata.managedFields}}{{if and (eq .manager "${MANIFESTS_RECORD}") (eq .operation "Apply")}}{{$made = true}}{{end}}{{end}}{{if $made}}`;
 
-const USER_OBJECTS = `${JSON_TEMPLATE}{{range .items}}{{$object := printf "%s/%s/%s" .kind (or (index .metadata "namespace") "") .metadata.name}}{{$line := printf "object %s %s %s/%s" .apiVersion .kind (or (index .metadata "namespace") "") .metadata.name}}{{$line}}{{"\\n"}}${IF_MADE}made {{$line}}{{"\\n"}}{{end}}{{$byHand := false}}{{range .metadata.managedFields}}{{if eq (printf "%.7s" .manager) "kubectl"}}{{$byHand = true}}{{end}}{{end}}{{if $byHand}}${OWNERS}{{end}}{{end}}`;
+const USER_OBJECTS = `${JSON_TEMPLATE}{{range .items}}{{$object := printf "%s/%s/%s" .kind (or (index .metadata "namespace") "") .metadata.name}}{{$line := printf "object %s %s %s/%s" .apiVersion .kind (or (index .metadata "namespace") "") .metadata.name}}{{$line}}{{"\\n"}}{{if not (index .metadata "namespace")}}unscoped {{.apiVersion}} {{.kind}}{{"\\n"}}{{end}}${IF_MADE}made {{$line}}{{"\\n"}}{{end}}{{$byHand := false}}{{range .metadata.managedFields}}{{if eq (printf "%.7s" .manager) "kubectl"}}{{$byHand = true}}{{end}}{{end}}{{if $byHand}}${OWNERS}{{end}}{{end}}`;
 
 /**
  * Prints what of ours is in the cluster: `Kind/namespace/name` of every object with our label, who has set its fields, and `applied NAME DIGEST` for every
@@ -67,6 +67,8 @@ export interface AppliedObjects {
   present: ReadonlySet<string>;
   /** Of those, what was made by applying them. */
   made: ReadonlySet<string>;
+  /** Of their kinds, those that belong to no namespace. */
+  unscoped: readonly { apiVersion: string; kind: string }[];
 }
 
 /** The inverse of the probe; a line of another form counts as not there. */
@@ -80,5 +82,8 @@ export const appliedObjects = once(({ probes }: Pick<HostState, 'probes'>): Appl
     recorded: lines.filter((line) => line.startsWith('{')),
     present: new Set(after('object')),
     made: new Set(after('made object')),
+    unscoped: after('unscoped')
+      .map((line) => line.split(' '))
+      .map(([apiVersion = '', kind = '']) => ({ apiVersion, kind })),
   };
 });

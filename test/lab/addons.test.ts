@@ -20,7 +20,7 @@ spec: { watts: 7 }
 ---
 apiVersion: v1
 kind: Namespace
-metadata: { name: shop }
+metadata: { name: shop, namespace: stray }
 `;
 const LAMPS = `apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -193,7 +193,7 @@ describe('addons of the cluster file', () => {
   test('a changed file is applied, and what left the files is deleted and nothing else', async () => {
     await writeFile(path('note.yaml'), NOTE('second'));
     await rm(path('manifests/b-lamps.yml'));
-    await writeFile(path('manifests/a-shop.yaml'), SHOP.split('---\n')[2]!);
+    await writeFile(path('manifests/a-shop.yaml'), SHOP.split('---\n')[2]!.replace(', namespace: stray', ''));
     const { stdout } = await lab.ok('plan');
     expect(stdout).toContain(
       'delete what left spec.addons.manifests: Lamp shop/desk, Secret shop/keys, CustomResourceDefinition lamps.example.com',
@@ -205,6 +205,7 @@ describe('addons of the cluster file', () => {
       false,
       true,
     ]);
+    expect(await lab.kubectl('get namespace shop -o jsonpath={.status.phase}')).toBe('Active');
     await unchanged();
   });
 

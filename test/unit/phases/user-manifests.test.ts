@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
+import { sha256Of } from '../../../src/base/digest.ts';
 import { parseManifests } from '../../../src/config/manifests.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
@@ -99,6 +100,19 @@ describe('manifests of the cluster file', () => {
     const steps = planned({ ...context, manifests: manifests(object('ConfigMap', 'plain', 'default')) }, recorded('ConfigMap', 'plain'));
     expect(steps.at(-1)!.summary).toBe('note the versions in which objects are written now');
     expect((steps.at(-1)!.action as ScriptAction).script).not.toContain('kubectl delete');
+  });
+
+  test('are the same whatever namespace is written into one that belongs to none', () => {
+    const there = [
+      recorded('Namespace', 'shop', 'stray'),
+      'object v1 Namespace /shop',
+      'made object v1 Namespace /shop',
+      'unscoped v1 Namespace',
+    ];
+    const stray = manifests(object('Namespace', 'shop', 'stray'));
+    expect(planned({ ...context, manifests: stray }, ...there, `manifests ${sha256Of(stray.text)}`)).toEqual([]);
+    const steps = planned({ ...context, manifests: manifests(object('Namespace', 'shop')) }, ...there);
+    expect((steps.at(-1)!.action as ScriptAction).script).toContain("LEFT=''\n");
   });
 
   test('leave nothing of ours behind when the field is emptied', () => {
