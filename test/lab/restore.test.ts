@@ -64,10 +64,12 @@ describe('a cluster that lost hosts for good', () => {
     await expect(lab.on('cp-1', 'systemctl start slipway-backup')).rejects.toThrow();
     expect((await lab.ok('status')).stdout).toMatch(/cp-1: the backup of \d+ s ago failed: \/srv\/backup is not there/);
     await lab.kubectl('create secret generic hidden --from-literal=word=found');
-    await lab.on('cp-1', 'mkdir /srv/backup && systemctl start slipway-backup && systemctl start slipway-backup');
+    const others = ['good', '20200101T030000Z-00000000'].map((rest) => `/srv/backup/${lab.name}-scheduled-${rest}.backup`).join(' ');
+    await lab.on('cp-1', `mkdir /srv/disk && ln -s disk /srv/backup && touch ${others}`);
+    await lab.on('cp-1', `systemctl start slipway-backup && systemctl start slipway-backup && rm ${others}`);
     expect((await lab.ok('status')).stdout).toMatch(/^Last scheduled backup: \d+ s ago, \/srv\/backup\/.*-scheduled-.*\.backup on cp-1$/m);
     // The newest one alone, and nothing of it in the clear.
-    expect(await lab.on('cp-1', 'ls -A /srv/backup | wc -l; ls /var/lib/etcd | grep -v before-restore-')).toBe('1\nmember');
+    expect(await lab.on('cp-1', 'ls -A /srv/backup/ | wc -l; ls /var/lib/etcd | grep -v before-restore-')).toBe('1\nmember');
   });
 
   test('comes back from that backup when the operator has lost everything and etcd its data', async () => {

@@ -56,6 +56,19 @@ const programs = await minioPrograms();
     (await minio.mc('ls', '--json', 'm/spare/clusters/prod/')).split('\n').map((line) => (JSON.parse(line) as { key: string }).key);
   const nameOf = (day: number): string => `prod-scheduled-2026010${day}T030000Z.backup`;
 
+  test('keeps those of another cluster of the same name, and the new one where the clock had been ahead', async () => {
+    const script = await installed({ keep: 1 });
+    const [lost, ahead, now] = ['20260101T030000Z-0a1b2c3d', '20990101T030000Z-4e5f6a7b', '20260102T030000Z-4e5f6a7b'].map(
+      (middle) => `prod-scheduled-${middle}.backup`,
+    );
+    for (const name of [lost!, ahead!, now!]) {
+      await writeFile(join(directory, name), 'x');
+      await execa(script, [join(directory, name)]);
+    }
+    expect(await names()).toEqual([lost, now]);
+    await minio.mc('rm', '--recursive', '--force', 'm/spare/');
+  });
+
   test.each(['dash', 'bash', 'busybox'])('has the newest of them, and whatever else is there (%s)', async (shell) => {
     const script = await installed();
     await writeFile(join(directory, 'other'), 'x');
