@@ -37,6 +37,7 @@ export const forwarding: Component = {
     firewalldZone,
     ...(['nodes', 'from-pods', 'to-pods'] as const).map(firewalldPolicy),
   ],
+  openPaths: dropIns.map(dropInDirectory),
   leaves: { chains: ['SLIPWAY'] },
   declare({ cluster, host, facts, ports }) {
     const node = isNode(host);

@@ -1,5 +1,5 @@
 import { readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
@@ -48,6 +48,16 @@ umount '/var/lib/containerd/of others/mounted 1' /var/lib/slipway/before-upgrade
 rm -r ${DATA} /var/lib/containerd /var/lib/slipway /etc/kubernetes
 ${END_DEAD}`;
 
+const DROP_IN = '/etc/systemd/system/docker.service.d/override.conf';
+
+/** Installs a package that depends on one of ours, as a firewall would. */
+const DEPENDENT = `set -e
+cd $(mktemp -d) && mkdir -p mine/DEBIAN
+printf '%s\\n' 'Package: mine' 'Version: 1' 'Architecture: all' 'Maintainer: me' 'Description: mine' 'Depends: haproxy' >mine/DEBIAN/control
+dpkg-deb -b mine && dpkg -i mine.deb && rm -r "$PWD"`;
+const UNDO_DEPENDENT = `for p in mine haproxy; do dpkg-query -W -f '\${Package} \${db:Status-Status}\\n' $p; done
+apt-get -y purge --autoremove haproxy >/dev/null 2>&1`;
+
 describe('reset', () => {
   let lab: TestLab;
   let before: Record<string, string>;
@@ -88,8 +98,17 @@ describe('reset', () => {
     const misnamed = await lab.slipway('reset', '--confirm', 'another');
     expect(misnamed.exitCode).toBe(3);
     await lab.on('w-1', MOUNTS);
+    await lab.on('w-1', `echo '[Service]' >${DROP_IN}`);
+    await lab.on('w-1', DEPENDENT);
+    // Edited for the next cluster: the hosts have a route of their own in it.
+    const file = join(lab.directory, 'cluster.yaml');
+    const text = await readFile(file, 'utf8');
+    await writeFile(file, text.replace('network: { ', 'network: { podCidr: 198.18.0.0/16, '));
     const { stderr } = await lab.ok('reset', '--confirm', lab.name);
+    await writeFile(file, text);
     expect(stderr).toContain('the hosts are as they were found');
+    await lab.on('w-1', `rm ${DROP_IN} && rmdir ${dirname(DROP_IN)}`);
+    expect(await lab.on('w-1', UNDO_DEPENDENT)).toBe('mine installed\nhaproxy installed');
     expect((await lab.on('w-1', UNMOUNT)).split('\n')).toEqual([
       '/var/lib/containerd/of others/mounted 1/file',
       '/var/lib/slipway/before-upgrade/file',

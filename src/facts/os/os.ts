@@ -1,4 +1,4 @@
-import type { Shell } from '../../base/quote.ts';
+import { sh, type Shell } from '../../base/quote.ts';
 import type { Facts } from '../facts.ts';
 
 /** What we may need from a distribution, by our own name for it. */
@@ -73,3 +73,12 @@ export function atLeast(version: string, minimum: string): boolean {
   }
   return true;
 }
+
+/** Removes with `command` those of the packages that are there, and that nobody else needs by now: it would take along whatever depends on them. */
+export const removeRpms = (packages: readonly string[], command: Shell): Shell => `(
+exec </dev/null
+f_alone() { rpm -e --test "$@" >/dev/null 2>&1; }
+f_there=$(for f_p in ${sh`${packages}`}; do ! rpm -q "$f_p" >/dev/null 2>&1 || echo "$f_p"; done)
+f_alone $f_there || f_there=$(for f_p in $f_there; do ! f_alone "$f_p" || echo "$f_p"; done)
+[ -z "$f_there" ] || ${command} $f_there
+)`;

@@ -1,5 +1,5 @@
 import { sh } from '../../base/quote.ts';
-import { atLeast, OLD, PROXIES, type OsFamily } from './os.ts';
+import { atLeast, OLD, PROXIES, removeRpms, type OsFamily } from './os.ts';
 
 const rebuilds = ['rhel', 'rocky', 'almalinux', 'centos', 'ol'];
 
@@ -46,11 +46,7 @@ rpm -q ${sh`${packages}`} >/dev/null 2>&1 && exit 0
 ${refresh ? `${dnf} --refresh install ${sh`${packages}`}` : `${dnf} install ${sh`${packages}`} || ${dnf} --refresh install ${sh`${packages}`}`}
 )`,
 
-  removeCommand: (packages) => `(
-exec </dev/null
-f_there=$(for f_p in ${sh`${packages}`}; do rpm -q "$f_p" >/dev/null 2>&1 && echo "$f_p"; done)
-[ -z "$f_there" ] || dnf -y -q remove $f_there
-)`,
+  removeCommand: (packages) => removeRpms(packages, 'dnf -y -q remove'),
 };
 
 /** openEuler shares the package manager and, but for iptables, the package names. */

@@ -1,5 +1,5 @@
 import { sh } from '../../base/quote.ts';
-import { atLeast, OLD, PROXIES, type OsFamily } from './os.ts';
+import { atLeast, OLD, PROXIES, removeRpms, type OsFamily } from './os.ts';
 
 /** Presets decide about services here too. The lock is waited for by ZYPP_LOCK_TIMEOUT, in seconds. */
 const zypper = 'ZYPP_LOCK_TIMEOUT=300 zypper --non-interactive --quiet';
@@ -48,9 +48,5 @@ ${zypper} refresh || :
 f_install
 )`,
 
-  removeCommand: (packages) => `(
-exec </dev/null
-f_there=$(for f_p in ${sh`${packages}`}; do rpm -q "$f_p" >/dev/null 2>&1 && echo "$f_p"; done)
-[ -z "$f_there" ] || ${zypper} remove --clean-deps $f_there
-)`,
+  removeCommand: (packages) => removeRpms(packages, `${zypper} remove --clean-deps`),
 };

@@ -20,7 +20,7 @@ export const removePackages: Phase<Context> = {
         {
           id: resetStep(host, 'packages'),
           host: host.name,
-          summary: `remove the packages ${names.join(', ')}`,
+          summary: `remove the packages ${names.join(', ')}, unless others need them`,
           action: { kind: 'script', script: system.removeCommand(names, { archives: OPT, before: `${VAR}/before` }) },
         },
       ];

@@ -40,11 +40,10 @@ export const endContainers = `${matches('s_is_mount', left('mounts', ' | '))}
 ${REMOVE}${scriptOf('phases/reset/end-containers', { OPT })}`;
 
 /** Links, routes and rules of flannel, kube-proxy, the kubelet, CNI plugins and ours. */
-export const undoNetwork = (podCidr: string): Shell =>
-  scriptOf('phases/reset/undo-network', {
-    ...{ LINKS: left('links'), ADDRESSES: left('addresses'), CHAINS: left('chains', '|'), TABLES: left('tables') },
-    ...{ POD_CIDR: podCidr, VAR, BIN },
-  });
+export const undoNetwork = scriptOf('phases/reset/undo-network', {
+  ...{ LINKS: left('links'), ADDRESSES: left('addresses'), CHAINS: left('chains', '|'), TABLES: left('tables') },
+  ...{ VAR, BIN },
+});
 
 /** Patterns of the shell for directories in which files of others stay. */
 const open: Shell = components.flatMap(({ openPaths = [] }) => openPaths.flatMap((path) => [path, `${path}/*`])).join(' | ');

@@ -7,5 +7,5 @@ export const unlinkNetwork: Phase<Context> = {
   id: 'unlink-network',
   title: 'Remove the pod network',
   summary: 'Removes interfaces, routes and packet filter chains of flannel, kube-proxy, the kubelet and Slipway; no rule of anybody else.',
-  plan: resetting('network', 'remove the pod network and its packet filter chains', ({ cluster }) => undoNetwork(cluster.network.podCidr)),
+  plan: resetting('network', 'remove the pod network and its packet filter chains', () => undoNetwork),
 };

@@ -1,5 +1,5 @@
 # Behind debian.sh: removes the packages that are its positional parameters, their configuration, and what only they had brought along; also after an
-# installation that was cut off. ARCHIVES is a directory under which package files may be; BEFORE one that remembers, until the host is given back.
+# installation that was cut off. One that others need by now stays. ARCHIVES is a directory under which package files may be; BEFORE one that remembers, until the host is given back.
 # APT is the command that removes.
 #
 # What only these packages needed is the difference of what apt would remove by itself after and before: the administrator's own orphans stay.
@@ -30,6 +30,12 @@ f_broken=$(f_both "$f_there" "$(f_in 'unpacked|half-.*')")
 [ -z "$f_broken" ] || dpkg --purge --force-depends --force-remove-reinstreq $f_broken
 f_journal || :
 f_there=$(f_both "$f_there" "$(f_in 'installed|config-files')")
+# apt takes along whatever depends on a package, such as ufw or Docker with iptables. Succeeds if nothing of that was asked for by somebody else.
+f_alone() {
+  f_along=$(apt-get -s purge "$@" 2>/dev/null | sed -n 's/^Purg \([^ :]*\).*/\1/p' | grep -vxF -e "$f_wanted") || return 0
+  [ -z "$(apt-mark showmanual $f_along)" ]
+}
+[ -z "$f_there" ] || f_alone $f_there || f_there=$(for f_p in $f_there; do ! f_alone "$f_p" || echo "$f_p"; done)
 [ -z "$f_there" ] || $APT purge $f_there || exit
 f_more=
 for f_p in $(f_orphans); do

@@ -271,10 +271,23 @@ describe('package commands', () => {
     const { status, lines } = run(debian.removeCommand(['haproxy'], { archives, before: '/nowhere' }), {
       'dpkg-query': `case $* in *Eflag*) echo 'reinstreq liblua'; echo 'ok haproxy' ;; *) echo 'unpacked liblua'; echo 'installed haproxy' ;; esac`,
       dpkg: 'case $1 in --audit) ;; *) echo "$*" ;; esac',
-      'apt-get': `case $* in '-s autoremove') ;; *) echo "$*" | sed 's/.*confold //' ;; esac`,
+      'apt-get': `case $* in -s*) ;; *) echo "$*" | sed 's/.*confold //' ;; esac`,
     });
     rmSync(archives, { recursive: true });
     expect([status, lines]).toEqual([0, [`--force-depends --force-confold --unpack ${deb}`, 'purge haproxy']]);
+  });
+
+  test.each(everywhere)('leave on %s a package that somebody else needs by now, and remove the others', (name) => {
+    const command = osModule(factsOf(name))!.removeCommand(['haproxy', 'iptables', 'never-there'], { archives, before: '/nowhere' });
+    const { status, lines } = run(command, {
+      'dpkg-query': 'echo installed haproxy; echo installed iptables',
+      'apt-get': `case $* in '-s purge'*iptables) echo 'Purg ufw [1]'; echo 'Purg iptables [1]' ;; -s*) ;; *) echo "$*" ;; esac`,
+      'apt-mark': 'echo "$2"',
+      rpm: 'case $* in -e*iptables | *never-there) return 1 ;; esac',
+      dnf: 'echo "$*"',
+      zypper: 'echo "$*"',
+    });
+    expect([status, lines]).toEqual([0, [expect.stringMatching(/ (purge|remove|--clean-deps) haproxy$/)]]);
   });
 
   test('remove what only the packages had brought along, and leave the administrator’s own orphans', () => {
@@ -283,6 +296,7 @@ describe('package commands', () => {
       'dpkg-query': 'echo installed haproxy',
       'apt-get': `case $* in
         '-s autoremove') echo 'Remv old-kernel [1]'; if [ -e ${purged} ]; then echo 'Remv liblua [5]'; fi ;;
+        -s*) ;;
         *) echo "$*" | sed 's/.*confold //'; : >${purged} ;;
       esac`,
     });

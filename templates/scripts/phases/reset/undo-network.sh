@@ -1,16 +1,19 @@
 # Takes away links, routes and rules of flannel, kube-proxy, the kubelet, CNI plugins and ours; nobody else's rule is touched.
 #
-# LINKS are links, ADDRESSES those of the loopback interface, CHAINS are the beginnings of names of chains, with | between them, and TABLES are tables of nftables. POD_CIDR is where pods were; VAR is our
-# directory, and BIN that of our programs.
+# LINKS are links, ADDRESSES those of the loopback interface, CHAINS are the beginnings of names of chains, with | between them, and TABLES are tables of nftables.
+# VAR is our directory, and BIN that of our programs.
 
 [ ! -x /etc/slipway/forwarding/apply ] || /etc/slipway/forwarding/apply --remove
+# Where pods were, the host knows: the cluster file may name another network by now. What the kernel made for an address goes with its link, or is the host's own.
+for s_n in $(sed -n -e 's/^FLANNEL_NETWORK=//p' -e 's/^pods=//p' /run/flannel/subnet.env /etc/slipway/forwarding/apply 2>/dev/null | sort -u); do
+  ip -4 route show root "$s_n" 2>/dev/null | grep -v ' proto kernel ' | while read -r s_r; do ip -4 route delete $s_r 2>/dev/null || :; done
+done
 # Started again before it is given back, a host would else make pods in the subnet of a node that is gone.
 rm -f /run/flannel/subnet.env /etc/cni/net.d/10-slipway.conflist
 # Services of IPVS and their ipsets outlive that link, and kube-proxy is the one program here that can take them away.
 [ ! -e /sys/class/net/kube-ipvs0 ] || "$BIN/kube-proxy" --cleanup >/dev/null 2>&1 || :
 for s_l in $LINKS; do ip link delete "$s_l" 2>/dev/null || :; done
 for s_a in $ADDRESSES; do ip address delete "$s_a/32" dev lo 2>/dev/null || :; done
-ip -4 route show root "$POD_CIDR" 2>/dev/null | while read -r s_r; do ip -4 route delete $s_r 2>/dev/null || :; done
 # One transaction for each table: rules of others that lead into chains of ours go, then the chains.
 s_clean='
 function ours(chain) { return chain ~ "^(" kinds ")-" }
