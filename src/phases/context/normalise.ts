@@ -102,11 +102,11 @@ export function claimedName(facts: Facts | undefined): string {
 }
 
 /**
- * A name that is taken already, or cannot be a node's, leaves the host under the
+ * A name that is taken already, be it as a name or an address in the file, or cannot be a node's, leaves the host under the
  * name it was loaded with, for the check that reports it.
  */
 function normaliseNames(hosts: readonly Host[], facts: Readonly<Record<string, Facts>>): Map<string, string> {
-  const taken = new Set(hosts.filter(({ named }) => named).map(({ name }) => name));
+  const taken = new Set(hosts.flatMap(({ name, address }) => [name, address]));
   return new Map(
     hosts.map(({ name, named }) => {
       const own = claimedName(facts[name]);

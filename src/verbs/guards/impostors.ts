@@ -47,15 +47,20 @@ function nameComplaint(context: Context, host: Host): string | undefined {
   const { name } = host;
   const own = facts[name];
   // What the file says of a host, nobody but the operator has said.
-  if (host.named || name === host.address || own === undefined) return undefined;
+  if (host.named || own === undefined) return undefined;
+  if (name === host.address) return addressAsName(cluster, host, claimedName(own));
   const reserved = reservedNameComplaint(name, cluster.network);
   if (reserved !== undefined) return `${name} ${reserved}`;
   if (isOfTheApi(cluster, host, name)) return `${name} is one that the API has`;
-  const other = cluster.hosts.find(
-    (one) => one !== host && (one.address === name || (!one.named && claimedName(facts[one.name]) === name)),
-  );
+  const other = cluster.hosts.find((one) => one !== host && !one.named && claimedName(facts[one.name]) === name);
   if (other) return `${name} is also that of ${other.name}`;
   return undefined;
+}
+
+/** A host that calls itself as another one is reached was not given that name. */
+function addressAsName({ hosts }: Cluster, host: Host, claimed: string): string | undefined {
+  const other = hosts.find(({ address }) => address === claimed && address !== host.address);
+  return other && `${claimed} is the address of ${other.name}`;
 }
 
 /** A host that calls itself like a node of the cluster, and has nothing of the cluster: installed by us, it would have a record. */

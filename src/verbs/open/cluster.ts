@@ -88,15 +88,16 @@ export async function openCluster({
   const bundle = bundleOf(cluster, { clusterFile, env });
   const render = loadTemplates();
   const fleet = createFleet(await targetsOf(cluster), { prompts, signal: stop, log });
-  /** Normalised name to the name in the file. */
-  const loadedName = new Map<string, string>();
+  /** Normalised name to the name in the file, as the hosts were read last. */
+  let loadedName = new Map<string, string>();
   const run = randomBytes(6).toString('hex');
   const stats: Record<string, RunnerStats> = {};
-  const runner = async (host: string): Promise<Runner> => {
-    const opened = await fleet.runner(loadedName.get(host) ?? host);
+  const connect = async (host: string, inFile: string): Promise<Runner> => {
+    const opened = await fleet.runner(inFile);
     stats[host] = opened.stats;
     return opened;
   };
+  const runner = (host: string): Promise<Runner> => connect(host, loadedName.get(host) ?? host);
 
   for (const { message, where, hint } of warnings)
     emit({
@@ -113,11 +114,12 @@ export async function openCluster({
       emit({ code: 'run.started', verb, run, cluster: cluster.name, hosts: [...needed, ...useful, ...observers].map(({ name }) => name) });
       const gathered = await gather({
         ...{ cluster, limit, reach, without, restoredEtcd, store, state, render, emit },
-        runner: (host: Host) => runner(host.name),
+        // What hosts have called themselves before does not decide who is asked.
+        runner: ({ name }: Host) => connect(name, name),
         packages: await bundle?.packages(),
         now: Date.now(),
       });
-      cluster.hosts.forEach((host, i) => loadedName.set(gathered.context.cluster.hosts[i]!.name, host.name));
+      loadedName = new Map(cluster.hosts.map((host, i) => [gathered.context.cluster.hosts[i]!.name, host.name]));
       const problem = without === 'telling' ? undefined : identityProblem(gathered.context, { directory: state.directory, ...strangers });
       if (problem) throw problem;
       return gathered;

@@ -64,10 +64,15 @@ describe('a host cannot be called', () => {
     ['api.example.com', 'is one that the API has'],
     ['lb.example.com', 'is one that the API has'],
     ['w-2', 'is also that of w-2.example'],
-    ['cp-1.example', 'is also that of cp-1'],
   ])('%s', (hostname, complaint) => {
     const spec = '  api: { endpoint: { host: lb.example.com, port: 6443 }, certSANs: [api.example.com] }';
     expect(refusal(told({ spec, w1: { hostname } }))).toBe(`HOST_NAME_INVALID ${hostname}: its name ${hostname} ${complaint}`);
+  });
+
+  test.each([{ hostname: 'cp-1.example' }, { cluster: { host: 'cp-1.example' } }])('as another is reached, even for a moment: %j', (w1) => {
+    const context = told({ w1 });
+    expect(context.cluster.hosts.map(({ name }) => name)).toEqual(['cp-1', 'w-1.example', 'w-2']);
+    expect(refusal(context)).toBe('HOST_NAME_INVALID w-1.example: its name cp-1.example is the address of cp-1');
   });
 
   test('as a node that the cluster has, when it has never been one', () => {
