@@ -127,26 +127,48 @@ export function nodeNetworks(hosts: readonly HostEntry[], facts: ReadonlyMap<str
 /** SSH reaches the host by an address that is not its own: a forwarded port, a translated address. */
 const isStrange = ({ address, facts }: Known): boolean => isIPv4(address) && (address.startsWith('127.') || !hasAddress(facts, address));
 
+/** The address that a node has when the file names no other: that of SSH where it can be, else that of the default route. */
+const usualAddress = (host: Known): string | undefined =>
+  isIPv4(host.address) && !isStrange(host) ? host.address : ownPlace(host.facts)?.address;
+
+/** Why the usual addresses are bad ones for nodes. */
+function usualFault(known: readonly Known[]): string | undefined {
+  const usual = known.flatMap((host) => usualAddress(host) ?? []);
+  const twice = usual.find((address, i) => usual.indexOf(address) !== i);
+  if (twice !== undefined) return `several nodes have the address ${twice}`;
+  const open = usual.find(isPublic);
+  return open === undefined ? undefined : `a node has the public address ${open}`;
+}
+
 /**
- * Where the cluster's own traffic should go: `''` for the addresses that SSH uses, unless those are not the hosts' own, or are public and there is
- * a better network.
+ * Where the cluster's own traffic should go: `''` for the usual addresses, unless those are public or the same on several hosts and there is a better
+ * network, or SSH does not reach the hosts by their own.
  */
 export function proposeNodeNetwork(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): string {
   const known = lookedAt(hosts, facts);
   const shared = nodeNetworks(hosts, facts);
-  const better = shared.find(
-    ({ places }) => !isPublic(places[0]!.address) && places.some((place, i) => place.address !== hosts[i]!.address),
-  );
-  if (known.some(isStrange)) {
-    const usual = known.map((host) => ownPlace(host.facts)?.address);
-    return (shared.find(({ places }) => places.every((place, i) => place.address === usual[i])) ?? better)?.cidr ?? '';
-  }
-  return known.some(({ address }) => isPublic(address)) ? (better?.cidr ?? '') : '';
+  const isUsual = ({ places }: SharedNetwork): boolean => places.every(({ address }, i) => address === usualAddress(known[i]!));
+  const better = shared.find((network) => !isPublic(network.places[0]!.address) && !isUsual(network));
+  if (better !== undefined && usualFault(known) !== undefined) return better.cidr;
+  return known.some(isStrange) ? ((shared.find(isUsual) ?? better)?.cidr ?? '') : '';
+}
+
+/** Where the cluster's own traffic goes when no network is named, to follow "where". */
+export function usualWay(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): string {
+  const others = hosts.filter(({ address }) => !isIPv4(address)).length + lookedAt(hosts, facts).filter(isStrange).length;
+  if (others === 0) return 'SSH goes';
+  return others === hosts.length ? 'the default route goes' : 'SSH goes, or for some hosts the default route';
 }
 
 export function whyNodeNetwork(cidr: string, hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): string {
-  if (lookedAt(hosts, facts).some(isStrange)) return 'SSH reaches hosts by addresses that are not their own.';
-  return cidr === '' ? 'SSH reaches each host by an address of its own.' : 'Every host has an address there.';
+  const known = lookedAt(hosts, facts);
+  const fault = usualFault(known);
+  if (fault !== undefined) return `${cidr === '' ? 'This way' : 'Without it'} ${fault}.`;
+  if (known.some(isStrange)) return 'SSH reaches hosts by addresses that are not their own.';
+  if (cidr !== '') return 'Every host has an address there.';
+  return hosts.every(({ address }) => isIPv4(address))
+    ? 'SSH reaches each host by an address of its own.'
+    : 'A host that is given by name takes the address of its default route.';
 }
 
 /** The address of each host for the cluster's own traffic, where that is not the one that SSH uses. Throws NETWORK_INVALID, NETWORK_NOT_FOUND (usage). */

@@ -8,7 +8,7 @@ import type { Facts } from '../../facts/facts.ts';
 import { back, type Back, type Person } from '../ask/person.ts';
 import { completePath, keyComplaint, privateKeys, readHosts } from './files.ts';
 import { hostsOfLines, hostText, keyOf, type HostEntry } from './hosts-input.ts';
-import { chooseNetworks, nodeNetworks, proposeNodeNetwork, whyNetwork, whyNodeNetwork } from './networks.ts';
+import { chooseNetworks, nodeNetworks, proposeNodeNetwork, usualWay, whyNetwork, whyNodeNetwork } from './networks.ts';
 import { hostsFromFlags, type InitOptions } from './options.ts';
 import { possibleCounts, proposeControlPlanes, proposeRoles, whyCount, whyShared } from './roles.ts';
 import { hostsOfText } from './hosts-of-text.ts';
@@ -154,7 +154,7 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
       person.choose({
         message: "Where shall the cluster's own traffic go?",
         choices: [
-          { value: '', name: 'Where SSH goes' },
+          { value: '', name: `Where ${usualWay(answers.hosts, facts)}` },
           ...nodeNetworks(answers.hosts, facts).map(({ cidr, places }) => ({
             value: cidr,
             name: `${cidr} (${[...new Set(places.map((place) => place.interface))].join(', ')})`,
@@ -162,7 +162,7 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
         ],
         default: now,
       }),
-    shown: (cidr) => cidr || 'where SSH goes',
+    shown: (cidr, { answers, facts }) => cidr || `where ${usualWay(answers.hosts, facts)}`,
     why: (cidr, { answers, facts }) => whyNodeNetwork(cidr, answers.hosts, facts),
   },
   podCidr: {

@@ -63,6 +63,7 @@ async function run(answers: Answers, { more = {}, probe = hosts() }: { more?: Pa
 
 /** What the wizard asks at its end. */
 const SUMMARY = 'Is this the cluster';
+const rows = ({ offered }: ReturnType<typeof person>) => offered.get('Is this the cluster that you want?')!.map(({ name }) => name);
 
 describe('at a terminal', () => {
   test('two questions and a look at the proposals make a cluster of three hosts', async () => {
@@ -580,6 +581,21 @@ describe('addresses for the cluster’s own traffic', () => {
       ['192.168.7.1', 'eth0'],
       ['192.168.7.2', 'eth0'],
     ]);
+  });
+
+  test.each([
+    ['is public', ['203.0.113.1', '203.0.113.2'], '192.168.7.0/24', ['192.168.7.1', '192.168.7.2']],
+    ['is the same on all', ['10.0.2.15', '10.0.2.15'], '192.168.7.0/24', ['192.168.7.1', '192.168.7.2']],
+    ['is a good one', ['10.0.0.1', '10.0.0.2'], 'where the default route goes', [undefined, undefined]],
+  ])('of hosts given by name, whose address of the default route %s', async (_, usual, row, addresses) => {
+    const named = (n: number): ProbeResult => {
+      const base = healthy(`n${n}`, usual[n - 1]!);
+      const inner = { name: 'eth1', mac: '', mtu: 1500, up: true, addresses: [{ address: `192.168.7.${n}`, prefix: 24 }] };
+      return { kind: 'facts', facts: { ...base, interfaces: [...base.interfaces, inner] } };
+    };
+    const { questions } = await run({ 'Hosts:': ['n1 n2'] }, { probe: hosts({ n1: [named(1)], n2: [named(2)] }) });
+    expect(rows(questions)).toContain(`Node network     ${row}`);
+    expect(written().hosts.map(({ privateAddress }) => privateAddress)).toEqual(addresses);
   });
 
   test('stay the login addresses when the person says so', async () => {
