@@ -118,10 +118,9 @@ function lookedAt(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>
   });
 }
 
-/** Networks that all hosts are in, for the cluster's own traffic. */
+/** Networks that all hosts are in as far as they were looked at, for the cluster's own traffic. */
 export function nodeNetworks(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): SharedNetwork[] {
-  const known = lookedAt(hosts, facts);
-  return known.length < hosts.length ? [] : sharedNetworks(known.map((host) => host.facts));
+  return sharedNetworks(lookedAt(hosts, facts).map((host) => host.facts));
 }
 
 /** SSH reaches the host by an address that is not its own: a forwarded port, a translated address. */
@@ -165,16 +164,20 @@ export function whyNodeNetwork(cidr: string, hosts: readonly HostEntry[], facts:
   const fault = usualFault(known);
   if (fault !== undefined) return `${cidr === '' ? 'This way' : 'Without it'} ${fault}.`;
   if (known.some(isStrange)) return 'SSH reaches hosts by addresses that are not their own.';
-  if (cidr !== '') return 'Every host has an address there.';
+  if (cidr !== '') return `Every host ${known.length < hosts.length ? 'that was looked at ' : ''}has an address there.`;
   return hosts.every(({ address }) => isIPv4(address))
     ? 'SSH reaches each host by an address of its own.'
     : 'A host that is given by name takes the address of its default route.';
 }
 
-/** The address of each host for the cluster's own traffic, where that is not the one that SSH uses. Throws NETWORK_INVALID, NETWORK_NOT_FOUND (usage). */
+/** The address of each host for the cluster's own traffic, where that is not the one that SSH uses. Throws NETWORK_NOT_FOUND (usage). */
 export function nodePlaces(cidr: string, hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): Map<string, Place> {
   const known = lookedAt(hosts, facts);
-  if (cidr !== '') return new Map(known.map((host) => [host.key, named(host, cidr)]));
+  if (cidr !== '') {
+    const lost = hosts.find((host) => !facts.has(keyOf(host)) && !(isIPv4(host.address) && contains(cidr, host.address)));
+    if (lost !== undefined) throw notLookedAt(keyOf(lost), cidr);
+    return new Map(known.map((host) => [host.key, named(host, cidr)]));
+  }
   return new Map(
     known.filter(isStrange).flatMap(({ key, facts: own }) => {
       const place = ownPlace(own);
@@ -183,13 +186,16 @@ export function nodePlaces(cidr: string, hosts: readonly HostEntry[], facts: Rea
   );
 }
 
+function notLookedAt(host: string, cidr: string): SlipwayError {
+  return new SlipwayError(`${host} was not looked at, so its address in ${cidr} is not known`, {
+    code: 'NETWORK_NOT_FOUND',
+    category: 'usage',
+    where: { host },
+    hint: 'Let it be looked at, or leave it out. Or name no node network, and give each host its privateAddress in the file.',
+  });
+}
+
 function named({ key, facts }: Known, cidr: string): Place {
-  if (parseNetwork(cidr) === undefined)
-    throw new SlipwayError(`--private-network ${cidr} is not an IPv4 network`, {
-      code: 'NETWORK_INVALID',
-      category: 'usage',
-      hint: 'For instance --private-network 10.0.0.0/24.',
-    });
   const place = placeIn(facts, cidr);
   if (place !== undefined) return place;
   const has = networksOf(facts).map(({ cidr: own }) => own);

@@ -1,5 +1,6 @@
 import type * as z from 'zod';
 import { SlipwayError } from '../../base/errors.ts';
+import { parseNetwork } from '../../config/addresses.ts';
 import * as fields from '../../config/fields.ts';
 import { readHosts } from './files.ts';
 import type { HostEntry } from './hosts-input.ts';
@@ -38,8 +39,14 @@ export interface InitOptions {
   serviceCidr?: string | undefined;
 }
 
-/** Throws FLAG_INVALID (usage) for a flag whose value no cluster file could hold. */
-export function checkFlags({ name, user, port, jump = [], kubernetesVersion, podCidr, serviceCidr }: InitOptions): void {
+/** Throws FLAG_INVALID (usage) for a flag whose value no cluster file could hold, and NETWORK_INVALID (usage). */
+export function checkFlags({ name, user, port, jump = [], kubernetesVersion, podCidr, serviceCidr, privateNetwork }: InitOptions): void {
+  if (privateNetwork && parseNetwork(privateNetwork) === undefined)
+    throw new SlipwayError(`--private-network ${privateNetwork} is not an IPv4 network`, {
+      code: 'NETWORK_INVALID',
+      category: 'usage',
+      hint: 'For instance --private-network 10.0.0.0/24.',
+    });
   const checks: [string, unknown, z.ZodType][] = [
     ['--name', name, fields.clusterName],
     ['--user', user, fields.userName],

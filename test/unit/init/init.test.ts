@@ -513,6 +513,10 @@ describe('without a terminal', () => {
     ]);
   });
 
+  test('--no-connect takes a private network that the hosts are given in', async () => {
+    expect(await run({ host: ['10.0.0.[11-12]'], privateNetwork: '10.0.0.0/24', connect: false }).done).toBe(0);
+  });
+
   test('- writes to standard output', async () => {
     const { io, done } = run({ file: '-', host: ['10.0.0.11'] });
     expect(await done).toBe(0);
@@ -524,6 +528,12 @@ describe('without a terminal', () => {
     [{ host: ['10.0.0.11'], controlPlanes: 2 }, 'CONTROL_PLANES_INVALID', 'Say --control-planes with 1.'],
     [{ host: ['10.0.0.11'], privateNetwork: '10.9.0.0/16' }, 'NETWORK_NOT_FOUND', 'It is in 10.0.0.0/24.'],
     [{ host: ['10.0.0.11'], privateNetwork: 'eth1' }, 'NETWORK_INVALID', 'For instance --private-network 10.0.0.0/24.'],
+    [{ host: ['10.0.0.11'], privateNetwork: 'eth1', connect: false }, 'NETWORK_INVALID', 'For instance --private-network 10.0.0.0/24.'],
+    [
+      { host: ['203.0.113.1'], privateNetwork: '10.0.0.0/24', connect: false },
+      'NETWORK_NOT_FOUND',
+      'Let it be looked at, or leave it out. Or name no node network, and give each host its privateAddress in the file.',
+    ],
     [{ host: ['10.0.0.11'], name: 'Prod' }, 'FLAG_INVALID', 'For instance --name prod.'],
     [{ host: ['10.0.0.11'], port: 0 }, 'FLAG_INVALID', undefined],
     [{ host: ['10.0.0.11'], kubernetesVersion: '1.36' }, 'FLAG_INVALID', 'For instance --kubernetes-version 1.37.2.'],
@@ -596,6 +606,19 @@ describe('addresses for the cluster’s own traffic', () => {
     const { questions } = await run({ 'Hosts:': ['n1 n2'] }, { probe: hosts({ n1: [named(1)], n2: [named(2)] }) });
     expect(rows(questions)).toContain(`Node network     ${row}`);
     expect(written().hosts.map(({ privateAddress }) => privateAddress)).toEqual(addresses);
+  });
+
+  test('are not given up in silence for a host that is down', async () => {
+    const probe = hosts({
+      '203.0.113.1': [{ kind: 'facts', facts: dual(1, '203.0.113.1') }],
+      '203.0.113.2': [unreachable('203.0.113.2')],
+    });
+    const { io } = await run(
+      { 'Hosts:': ['203.0.113.[1-2]', '203.0.113.1'], '203.0.113.2: what now?': ['keep'], 'This cannot be a cluster yet': ['hosts'] },
+      { probe },
+    );
+    expect(io.err()).toContain('203.0.113.2 was not looked at, so its address in 192.168.7.0/24 is not known');
+    expect(written().hosts.map(({ privateAddress }) => privateAddress)).toEqual(['192.168.7.1']);
   });
 
   test('stay the login addresses when the person says so', async () => {
