@@ -43,7 +43,11 @@ function namesIn(directory: string): string[] {
 }
 
 function isDirectory(path: string): boolean {
-  return statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
+  try {
+    return statSync(path).isDirectory();
+  } catch {
+    return false;
+  }
 }
 
 /** The private keys in ~/.ssh. */
@@ -57,10 +61,10 @@ export function privateKeys(home: string): string[] {
 /** Why a file cannot be a login's private key. */
 export function keyComplaint(path: string, home: string): string | undefined {
   const file = expandHome(path, home);
-  const state = statSync(file, { throwIfNoEntry: false });
-  if (state === undefined) return 'there is no such file';
-  if (!state.isFile() || state.size > 100_000) return 'this is no private key';
   try {
+    const state = statSync(file, { throwIfNoEntry: false });
+    if (state === undefined) return 'there is no such file';
+    if (!state.isFile() || state.size > 100_000) return 'this is no private key';
     const text = readFileSync(file, 'utf8');
     if (!/PRIVATE KEY|PuTTY/.test(text)) {
       return /^(?:ssh-|ecdsa-|sk-)/.test(text)

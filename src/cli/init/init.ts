@@ -17,6 +17,7 @@ import { type Confidence, mendHosts, refuseFailures, secretOf } from './mend.ts'
 import { checkFlags, type InitOptions, unanswerable } from './options.ts';
 import { type Probe, sshProbe } from './probe.ts';
 import { questions, type Answers, type Known } from './questions.ts';
+import { checkControlPlanes } from './roles.ts';
 import { createSurvey, type Survey } from './survey.ts';
 import type { Wizard } from './wizard.ts';
 import { mayWrite, writeClusterFile } from './write.ts';
@@ -90,6 +91,7 @@ async function withoutPerson(wizard: Wizard, { survey, judge }: { survey: Survey
   const { options, paint, say } = wizard;
   const known = () => ({ ...wizard, facts: factsOf(survey) });
   const { answers, complete } = settle({}, known());
+  if (complete) checkControlPlanes(answers.hosts, options.controlPlanes);
   const missing = [...(complete ? [] : ['--host']), ...(options.yes ? [] : ['--yes'])];
   if (missing.length > 0) throw unanswerable(missing);
   await mayWrite(wizard, undefined);
@@ -150,6 +152,8 @@ async function withPerson(wizard: Wizard, { person, survey, confidence, judge, n
       review(now) {
         const found = looks ? `\n${hostsText(survey.results(), paint)}\n` : '';
         try {
+          // The flag counts until the person has chosen.
+          if (now.controlPlanes !== said.controlPlanes) checkControlPlanes(now.hosts, options.controlPlanes);
           const draft = { ...known(), answers: now };
           return { text: `${found}${remarksOn(draft, { judge, paint }).text}`, file: draftText(draft) };
         } catch (error) {

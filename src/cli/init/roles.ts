@@ -55,28 +55,17 @@ export function assignRoles(
 /** Memory for the API server and etcd with some air; below this a host comes last. */
 const ENOUGH = 1.4 * 2 ** 30;
 
+/** What --control-planes says: how many, or which. */
+type Wish = number | readonly string[] | undefined;
+
 /**
  * Who is a control plane: as `wanted` says (a number, or the hosts by address or name), else as the file says that the hosts came from, else the usual
- * number of hosts, in the order given; those that are too small or could not be looked at come last. Throws CONTROL_PLANES_INVALID (usage).
+ * number of hosts, in the order given; those that are too small or could not be looked at come last. A wish that does not fit the hosts is
+ * passed over, as they may still change: see checkControlPlanes.
  */
-export function proposeControlPlanes(
-  hosts: readonly HostEntry[],
-  facts: ReadonlyMap<string, Facts>,
-  wanted?: number | readonly string[],
-): string[] {
-  if (typeof wanted === 'object') {
-    return wanted.map((name) => {
-      const host = hosts.find((one) => [keyOf(one), one.address, one.name].includes(name));
-      if (host !== undefined) return keyOf(host);
-      throw invalid(`${name} is not among the hosts`, `It is one of ${hosts.map(keyOf).join(', ')}.`);
-    });
-  }
-  if (wanted !== undefined && (!Number.isInteger(wanted) || wanted < 1 || wanted > hosts.length)) {
-    throw invalid(
-      `${wanted} control planes cannot be made of ${hosts.length} ${hosts.length === 1 ? 'host' : 'hosts'}`,
-      `Say --control-planes with ${possibleCounts(hosts.length).join(', ')}.`,
-    );
-  }
+export function proposeControlPlanes(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>, wish?: Wish): string[] {
+  const wanted = wishFault(hosts, wish) === undefined ? wish : undefined;
+  if (typeof wanted === 'object') return wanted.map((name) => keyOf(hostCalled(name, hosts)!));
   const marked = hosts.filter(({ controlPlane }) => controlPlane === true);
   const count = wanted ?? (possibleCounts(hosts.length).includes(marked.length) ? marked.length : proposeRoles(hosts.length).controlPlanes);
   const weakness = (host: HostEntry): number => {
@@ -86,6 +75,30 @@ export function proposeControlPlanes(
   };
   const chosen = [...hosts].sort((a, b) => weakness(a) - weakness(b)).slice(0, count);
   return hosts.filter((host) => chosen.includes(host)).map(keyOf);
+}
+
+/** Throws CONTROL_PLANES_INVALID (usage) when these hosts cannot give the control planes that are wanted. */
+export function checkControlPlanes(hosts: readonly HostEntry[], wanted: Wish): void {
+  const fault = wishFault(hosts, wanted);
+  if (fault !== undefined) throw fault;
+}
+
+function wishFault(hosts: readonly HostEntry[], wanted: Wish): SlipwayError | undefined {
+  if (typeof wanted === 'object') {
+    const stranger = wanted.find((name) => hostCalled(name, hosts) === undefined);
+    return stranger === undefined
+      ? undefined
+      : invalid(`${stranger} is not among the hosts`, `It is one of ${hosts.map(keyOf).join(', ')}.`);
+  }
+  if (wanted === undefined || (Number.isInteger(wanted) && wanted >= 1 && wanted <= hosts.length)) return undefined;
+  return invalid(
+    `${wanted} control planes cannot be made of ${hosts.length} ${hosts.length === 1 ? 'host' : 'hosts'}`,
+    `Say --control-planes with ${possibleCounts(hosts.length).join(', ')}.`,
+  );
+}
+
+function hostCalled(name: string, hosts: readonly HostEntry[]): HostEntry | undefined {
+  return hosts.find((one) => [keyOf(one), one.address, one.name].includes(name));
 }
 
 function invalid(message: string, hint: string): SlipwayError {

@@ -1,10 +1,11 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SlipwayError } from '../../../src/base/errors.ts';
 import type { Finding } from '../../../src/checks/check.ts';
+import { completePath, keyComplaint } from '../../../src/cli/init/files.ts';
 import { type InitOptions, runInit } from '../../../src/cli/init/init.ts';
 import { keyId, type Probe, type ProbeResult } from '../../../src/cli/init/probe.ts';
 import { aborted, back } from '../../../src/cli/ask/person.ts';
@@ -197,6 +198,21 @@ describe('at a terminal', () => {
     );
     expect(probe.looks).toEqual([['10.0.0.11'], ['10.0.0.11']]);
     expect(probe.seen.map(({ cluster }) => cluster.hosts[0]!.ssh.user)).toEqual([undefined, 'admin']);
+  });
+
+  test('too few hosts for --control-planes are said above the summary, where either can be changed', async () => {
+    const more = { controlPlanes: 3, force: true };
+    const { io } = await run({ 'Hosts:': ['10.0.0.11', '10.0.0.[11-14]'], 'This cannot be': ['hosts'] }, { more });
+    expect(io.err()).toContain('3 control planes cannot be made of 1 host');
+    expect(written().hosts.filter(({ roles }) => roles.includes('control-plane'))).toHaveLength(3);
+    await run({ 'Hosts:': ['10.0.0.11'], 'This cannot be': ['controlPlanes'] }, { more });
+    expect(written().hosts).toHaveLength(1);
+  });
+
+  test('a path that cannot be looked at is completed, and refused as a key', () => {
+    symlinkSync('loop', join(directory, 'loop'));
+    expect(completePath('~/lo', directory)).toEqual(['~/loop']);
+    expect(keyComplaint('~/loop', directory)).toBe('its links lead in a circle');
   });
 
   test('flags answer their questions', async () => {
