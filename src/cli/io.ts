@@ -1,5 +1,6 @@
 import type { Readable, Writable } from 'node:stream';
 import { takeSecrets } from '../base/secrets.ts';
+import type { SecretQuestion } from '../remote/target.ts';
 
 /** The program's only ways out and in; tests pass their own. */
 export interface Io {
@@ -9,6 +10,8 @@ export interface Io {
   env: Readonly<Record<string, string | undefined>>;
   /** Variables with our passwords and passphrases. They are not in `env`, which other programs are given. */
   secrets: Readonly<Record<string, string | undefined>>;
+  /** What a person has typed for these hosts in the wizard that came before. */
+  confided?: ((question: SecretQuestion) => string | undefined) | undefined;
   /** A person can be asked: standard input and standard error are terminals, and this is no CI job. */
   interactive: boolean;
   /** Standard error is a terminal that can redraw lines. */

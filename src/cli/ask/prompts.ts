@@ -1,5 +1,5 @@
 import { hide } from '../../base/secrets.ts';
-import type { Prompts } from '../../remote/target.ts';
+import type { Prompts, SecretQuestion } from '../../remote/target.ts';
 import type { GlobalOptions } from '../commands/options.ts';
 import type { Io } from '../io.ts';
 import { shown } from '../writer.ts';
@@ -14,6 +14,12 @@ const variables = {
   'sudo-password': 'SLIPWAY_SUDO_PASSWORD',
 } as const;
 
+/** What the environment says to a question of this kind. */
+export function secretFromEnvironment({ secrets }: Io, kind: SecretQuestion['kind']): string | undefined {
+  const variable = variables[kind];
+  return (variable && secrets[variable]) || undefined;
+}
+
 /** Answers the questions of connections from a terminal, which is `settle`d first, or not at all. Host keys are only ever confirmed by a person. */
 export function prompts(
   io: Io,
@@ -22,8 +28,7 @@ export function prompts(
   const askable = io.interactive && options.input;
   return {
     async secret({ kind, subject, host }) {
-      const variable = variables[kind];
-      const given = variable && io.secrets[variable];
+      const given = io.confided?.({ kind, subject, host }) ?? secretFromEnvironment(io, kind);
       if (given) {
         hide(given);
         return given;
@@ -38,7 +43,7 @@ export function prompts(
       return answer;
     },
     async sameForAll({ kind, user }) {
-      if (!askable || io.secrets[variables[kind]]) return false;
+      if (!askable || io.confided !== undefined || io.secrets[variables[kind]]) return false;
       await settle();
       const { default: inquirer } = await import('inquirer');
       const { answer } = await inquirer.prompt<{ answer: boolean }>([

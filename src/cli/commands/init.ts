@@ -45,11 +45,11 @@ export async function initThen(
     {
       next: {
         wanted,
-        async run(verb, file) {
+        async run(verb, file, confided) {
           const options = { ...later, file };
           return verb === 'plan'
-            ? (await import('./plan.ts')).plan({ args: [], options }, io)
-            : (await import('./apply.ts')).apply({ args: [], options }, io);
+            ? (await import('./plan.ts')).plan({ args: [], options }, { ...io, confided })
+            : (await import('./apply.ts')).apply({ args: [], options }, { ...io, confided });
         },
       },
     },

@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { isSlipwayError } from '../../base/errors.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { aborted, back, personAt, type Live, type Person } from '../ask/person.ts';
+import { secretFromEnvironment } from '../ask/prompts.ts';
 import type { Io } from '../io.ts';
 import { errorText } from '../result/error-text.ts';
 import { exitCodes } from '../result/exit-code.ts';
@@ -35,7 +36,7 @@ export interface InitParts {
 
 export interface Next {
   /** Runs the command to go on with; its exit code is ours. */
-  run(verb: 'plan' | 'apply', file: string): Promise<number>;
+  run(verb: 'plan' | 'apply', file: string, confided: Io['confided']): Promise<number>;
   /** What the person has come for: they are not asked again, unless hosts must be mended first. */
   wanted?: 'apply' | undefined;
 }
@@ -63,7 +64,7 @@ export async function runInit(options: InitOptions, io: Io, parts: InitParts = {
     probe: options.connect === false ? async () => {} : (parts.probe ?? sshProbe),
     signal: stop.signal,
     accepted: confidence.accepted,
-    secret: (question) => secretOf(confidence, question),
+    secret: (question) => secretOf(confidence, question, secretFromEnvironment(io, question.kind)),
   });
   try {
     const judge = parts.judge ?? judgeByPreflight;
@@ -166,7 +167,8 @@ async function withPerson(wizard: Wizard, { person, survey, confidence, judge, n
       finish: `Yes: write ${options.file === '-' ? 'it' : options.file}`,
     });
     const draft = { ...known(), answers };
-    return await finish(wizard, { draft, blocked: remarksOn(draft, { judge, paint }).blocked, person, next });
+    const confided = handedOn(confidence, draft, wizard.io);
+    return await finish(wizard, { draft, blocked: remarksOn(draft, { judge, paint }).blocked, person, next, confided });
   } catch (error) {
     if (!isSlipwayError(error) || error.code !== 'ABORTED' || Object.keys(kept.read()).length === 0) throw error;
     throw aborted(error, 'your answers are kept: slipway init goes on from here');
@@ -183,6 +185,19 @@ async function goOnWith(kept: Kept, { person, say }: { person: Person; say: Wiza
   if ((await person.confirm({ message: 'Go on from there?', default: true })) === true) return said;
   kept.forget();
   return {};
+}
+
+/** What was typed, for the command that goes on, where hosts have the names of the file: each gets what has let us in there, and no more. */
+function handedOn(confidence: Confidence, draft: Known, io: Io): Io['confided'] {
+  if (confidence.secrets.size === 0) return undefined;
+  const keys = new Map(draftCluster(draft).cluster.hosts.map(({ name }, i) => [name, keyOf(draft.answers.hosts[i]!)]));
+  return ({ kind, subject, host }) => {
+    // A jump host has none.
+    const key = kind === 'jump-password' ? undefined : keys.get(host);
+    if (kind === 'answer' || (key !== undefined && !draft.facts.has(key))) return undefined;
+    const then = key === undefined || kind === 'passphrase' ? subject : `${subject.slice(0, -host.length)}${key}`;
+    return secretOf(confidence, { kind, subject: then, host }, secretFromEnvironment(io, kind));
+  };
 }
 
 /** What stands in the way of installing, and what should be known of the file. */
@@ -211,10 +226,11 @@ interface Finish {
   blocked: boolean;
   person?: Person;
   next?: Next | undefined;
+  confided?: Io['confided'];
 }
 
 /** Writes the file; what comes next is said, or done when the person wants it. */
-async function finish(wizard: Wizard, { draft, blocked, person, next }: Finish): Promise<number> {
+async function finish(wizard: Wizard, { draft, blocked, person, next, confided }: Finish): Promise<number> {
   const { options, io, file, say } = wizard;
   await writeClusterFile(wizard, draftText(draft));
   keptFor(file, io).forget();
@@ -223,7 +239,7 @@ async function finish(wizard: Wizard, { draft, blocked, person, next }: Finish):
   const named = options.file === 'cluster.yaml' ? '' : ` -f ${options.file}`;
   if (blocked) say('What is named above as an error must be mended on the hosts before the installation can begin.');
   if (person !== undefined && next !== undefined) {
-    if (next.wanted !== undefined && !blocked) return next.run(next.wanted, options.file);
+    if (next.wanted !== undefined && !blocked) return next.run(next.wanted, options.file, confided);
     const verb = await person.choose({
       message: 'What now?',
       choices: [
@@ -233,7 +249,7 @@ async function finish(wizard: Wizard, { draft, blocked, person, next }: Finish):
       ],
       default: 'plan',
     });
-    if (verb === 'plan' || verb === 'apply') return next.run(verb, options.file);
+    if (verb === 'plan' || verb === 'apply') return next.run(verb, options.file, confided);
     if (verb === back) return exitCodes.ok;
   }
   say(`Next: slipway plan${named} shows what would be done; slipway apply${named} does it.`);

@@ -33,9 +33,9 @@ export interface Mending {
   paint: Paint;
 }
 
-/** What somebody said to this question; whoever asks for the password of a login is also told it by sudo. */
-export function secretOf({ secrets }: Confidence, { kind, subject }: SecretQuestion): string | undefined {
-  return secrets.get(`${kind} ${subject}`) ?? (kind === 'sudo-password' ? secrets.get(`password ${subject}`) : undefined);
+/** What somebody typed for this question, else what is `given` otherwise; whoever asks for the password of a login is also told it by sudo. */
+export function secretOf({ secrets }: Confidence, { kind, subject }: SecretQuestion, given?: string): string | undefined {
+  return secrets.get(`${kind} ${subject}`) ?? given ?? (kind === 'sudo-password' ? secrets.get(`password ${subject}`) : undefined);
 }
 
 /**

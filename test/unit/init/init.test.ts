@@ -9,6 +9,7 @@ import { completePath, keyComplaint } from '../../../src/cli/init/files.ts';
 import { type InitOptions, runInit } from '../../../src/cli/init/init.ts';
 import { keyId, type Probe, type ProbeResult } from '../../../src/cli/init/probe.ts';
 import { aborted, back } from '../../../src/cli/ask/person.ts';
+import { prompts } from '../../../src/cli/ask/prompts.ts';
 import { parseCluster } from '../../../src/config/parse.ts';
 import type { Facts } from '../../../src/facts/facts.ts';
 import { healthy } from '../preflight/hosts.ts';
@@ -455,6 +456,41 @@ describe('hosts that fail', () => {
     const state = readdirSync(join(directory, 'state'), { recursive: true, encoding: 'utf8' });
     expect(state.filter((name) => name.endsWith('.json'))).toEqual([]);
     expect(io.err() + readFileSync(file(), 'utf8')).not.toMatch(/horse/);
+  });
+
+  test('are told the passwords of the environment', async () => {
+    const secrets = { SLIPWAY_SSH_PASSWORD: 'a', SLIPWAY_JUMP_PASSWORD: 'b', SLIPWAY_KEY_PASSPHRASE: 'c', SLIPWAY_SUDO_PASSWORD: 'd' };
+    const probe = hosts();
+    await runInit(options({ yes: true, host: ['10.0.0.11'] }), { ...fakeIo({ interactive: false }), secrets }, { probe, judge: () => [] });
+    const kinds = ['password', 'jump-password', 'passphrase', 'sudo-password', 'answer'] as const;
+    expect(kinds.map((kind) => probe.seen[0]!.secret({ kind, subject: 'x', host: 'y' }))).toEqual(['a', 'b', 'c', 'd', undefined]);
+  });
+
+  test('hand a password on to the command that follows, for the hosts that took it alone', async () => {
+    const io = fakeIo({ interactive: true, env: { HOME: directory, XDG_STATE_HOME: directory } });
+    const told: (string | undefined)[] = [];
+    await runInit(options(), io, {
+      person: person({
+        'Hosts:': ['10.0.0.[11-13]'],
+        '10.0.0.12, 10.0.0.13: what now?': ['secret'],
+        'Password:': ['right-horse'],
+        '10.0.0.13: what now?': ['keep'],
+      }),
+      probe: hosts({
+        '10.0.0.12': [refused('10.0.0.12', 'password'), found('10.0.0.12')],
+        '10.0.0.13': [refused('10.0.0.13', 'password')],
+      }),
+      judge: () => [],
+      next: {
+        wanted: 'apply',
+        async run(_verb, _file, confided) {
+          const later = prompts({ ...io, confided }, { options: { input: false, yes: false } });
+          for (const { name } of written().hosts) told.push(await later.secret({ kind: 'password', subject: `root@${name}`, host: name }));
+          return 0;
+        },
+      },
+    });
+    expect(told).toEqual([undefined, 'right-horse', undefined]);
   });
 
   test('because they are there twice are named', async () => {
