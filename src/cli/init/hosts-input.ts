@@ -134,11 +134,11 @@ export function expand(text: string): string[] | undefined {
     : numbers.flatMap((n) => rest.map((end) => `${before}${n}${end}`));
 }
 
-/** A user or a key that each of several hosts has as its own is said once, for all. Undefined: there is none. */
+/** A user or a key that each of the hosts has as its own is said once, for all. Undefined: there is none. */
 export function withSharedLogin(hosts: readonly HostEntry[]): { hosts: HostEntry[]; user?: string; identityFile?: string } | undefined {
   const [first, ...others] = hosts;
   const shared = (['user', 'identityFile'] as const).filter(
-    (field) => others.length > 0 && first![field] !== undefined && others.every((host) => host[field] === first![field]),
+    (field) => first![field] !== undefined && others.every((host) => host[field] === first![field]),
   );
   if (shared.length === 0) return undefined;
   const fields = (of?: HostEntry) => Object.fromEntries(shared.map((field) => [field, of?.[field]]));

@@ -48,7 +48,7 @@ export async function interview({ person, said, known, onAnswer, settleHosts, re
     const now = { ...known(), answers: settle(said, known()).answers };
     const question: Question<Answers[K]> = questions[key];
     const answer = await question.ask(person, now.answers[key], now);
-    if (answer !== back) said = { ...said, [key]: answer };
+    if (answer !== back) said = { ...said, [key]: answer, ...(await question.entails?.(person, now)) };
     onAnswer(said);
     return answer !== back;
   };

@@ -7,6 +7,7 @@ import { DEFAULT_KUBERNETES_VERSION } from '../../config/schema.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { back, type Back, type Person } from '../ask/person.ts';
 import { completePath, keyComplaint, privateKeys, readHosts } from './files.ts';
+import { some } from './found.ts';
 import { hostsOfLines, hostText, keyOf, type HostEntry } from './hosts-input.ts';
 import { chooseNetworks, nodeNetworks, proposeNodeNetwork, usualWay, whyNetwork, whyNodeNetwork } from './networks.ts';
 import { hostsFromFlags, type InitOptions } from './options.ts';
@@ -60,6 +61,8 @@ export interface Question<T> {
   holds?(answer: T, known: Known): boolean;
   /** `now` is the answer as it stands. */
   ask(person: Person, now: T | undefined, known: Known): Promise<T | Back>;
+  /** What else changes once a person has answered. */
+  entails?(person: Person, known: Known): Promise<Partial<Answers>>;
   shown(answer: T, known: Known): string;
   /** The reason for the answer. */
   why?(answer: T, known: Known): string | undefined;
@@ -101,14 +104,16 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
         hint: 'root, or a user who may use sudo',
         check: (text) => faultOf(fields.userName.safeParse(text)),
       }),
-    shown: (user) => user || 'as ssh does',
+    entails: (person, known) => askForOwners('user', person, known),
+    shown: (user, known) => `${user || 'as ssh does'}${butOwners('user', known)}`,
   },
   identityFile: {
     title: 'With the key',
     given: ({ identityFile }) => identityFile,
     propose: () => '',
     ask: askKey,
-    shown: (file) => file || 'as ssh does: the agent, ~/.ssh/id_*',
+    entails: (person, known) => askForOwners('identityFile', person, known),
+    shown: (file, known) => `${file || 'as ssh does: the agent, ~/.ssh/id_*'}${butOwners('identityFile', known)}`,
   },
   kubernetesVersion: {
     title: 'Kubernetes',
@@ -238,11 +243,30 @@ async function askHosts(
     const picked = await person.pick({
       message: 'Which of them?',
       choices: known.map((host) => ({ value: keyOf(host), name: hostText(host), checked: !/\.ssh\/config/.test(text) })),
-      check: (some) => (some.length === 0 ? 'at least one host is needed' : undefined),
+      check: (chosen) => (chosen.length === 0 ? 'at least one host is needed' : undefined),
     });
     if (picked !== back) return known.filter((host) => picked.includes(keyOf(host)));
     now = undefined;
   }
+}
+
+type Login = 'user' | 'identityFile';
+
+/** The hosts that have a user or a key of their own, which comes before that for all. */
+const owners = (field: Login, { answers }: Known): string[] => answers.hosts.filter((host) => host[field] !== undefined).map(keyOf);
+
+function butOwners(field: Login, known: Known): string {
+  const { length } = owners(field, known);
+  return length === 0 ? '' : ` (${length === 1 ? 'one host has its' : `${length} hosts have their`} own)`;
+}
+
+async function askForOwners(field: Login, person: Person, known: Known): Promise<Partial<Answers>> {
+  const { hosts } = known.answers;
+  const own = owners(field, known);
+  if (own.length === 0) return {};
+  const message = `Also for ${some(own)}, in place of ${own.length === 1 ? 'its' : 'their'} own?`;
+  const forAll = await person.confirm({ message, default: own.length === hosts.length });
+  return forAll === true ? { hosts: hosts.map((host) => ({ ...host, [field]: undefined })) } : {};
 }
 
 const USUAL = '';

@@ -305,6 +305,17 @@ describe('at a terminal', () => {
     expect(readFileSync(join(directory, 'cluster.yaml'), 'utf8').match(/user: ops/g)).toHaveLength(1);
   });
 
+  test.each([
+    { typed: 'ubuntu@10.0.0.11', also: [], users: ['admin'], row: 'admin' },
+    { typed: 'a@10.0.0.11 b@10.0.0.12', also: [], users: ['admin', 'admin'], row: 'admin' },
+    { typed: 'a@10.0.0.11 10.0.0.12', also: [], users: ['a', 'admin'], row: 'admin (one host has its own)' },
+    { typed: 'a@10.0.0.11 10.0.0.12', also: [true], users: ['admin', 'admin'], row: 'admin' },
+  ])('another user in the summary makes $users of $typed', async ({ typed, also, users, row }) => {
+    const { questions } = await run({ 'Hosts:': [typed], [SUMMARY]: ['user'], 'Log in as': ['admin'], 'Also for': also });
+    expect(written().hosts.map(({ ssh }) => ssh.user)).toEqual(users);
+    expect(rows(questions)).toContain(`Log in as        ${row}`);
+  });
+
   test('hosts come from the file of another tool, with their names, users, keys and control planes', async () => {
     const inventory = join(directory, 'hosts.ini');
     writeFileSync(
