@@ -44,7 +44,9 @@ export function secretOf({ secrets }: Confidence, { kind, subject }: SecretQuest
  */
 export async function mendHosts(mending: Mending): Promise<Partial<Answers> | Back | undefined> {
   const { person, survey, confidence } = mending;
-  if ([...survey.results().values()].includes(undefined)) {
+  const awaited = (): string[] =>
+    [...survey.results()].flatMap(([host, result]) => (result === undefined && !confidence.unseen.has(host) ? [host] : []));
+  if (awaited().length > 0) {
     let interruption: unknown;
     const until = survey.settled().catch((error: unknown) => void (interruption = error));
     const message = 'Looking at the hosts. Enter: go on with those that have answered   Esc: back';
@@ -65,7 +67,9 @@ export async function mendHosts(mending: Mending): Promise<Partial<Answers> | Ba
   }
   const unfit = [...takenHosts(survey.results()), ...twins(survey.results())];
   if (unfit.length > 0) return leaveOut(unfit, mending);
-  return [...survey.results().values()].includes(undefined) ? {} : undefined;
+  const silent = awaited();
+  if (silent.length > 0) return decide(silent, { ...mending, message: `${some(silent)}: no answer yet. What now?`, choices: [] });
+  return undefined;
 }
 
 const kindOf = ({ error, wanted }: Failure): string => `${error.code} ${wanted?.kind === 'passphrase' ? wanted.subject : wanted?.kind}`;

@@ -413,6 +413,25 @@ describe('hosts that fail', () => {
     ]);
   });
 
+  test.each([
+    ['keep', ['10.0.0.11', '10.0.0.12']],
+    ['drop', ['10.0.0.11']],
+  ])('by never answering are not waited for after Enter: %s', async (decision, addresses) => {
+    const io = fakeIo({ interactive: true, env: { HOME: directory, XDG_STATE_HOME: directory } });
+    const probe: Probe = ({ signal }, onResult) => {
+      onResult('10.0.0.11', found('10.0.0.11'));
+      return new Promise((resolve) => signal.addEventListener('abort', () => resolve()));
+    };
+    let waits = 0;
+    const wait = async (): Promise<undefined> => void expect(++waits).toBe(1);
+    await runInit(options(), io, {
+      person: { ...person({ ...two, '10.0.0.12: no answer yet': [decision] }), wait },
+      probe,
+      judge: () => [],
+    });
+    expect(written().hosts.map(({ address }) => address)).toEqual(addresses);
+  });
+
   test('with one reason are one question', async () => {
     const all = ['11', '12', '13', '14', '15', '16'].map((n) => `10.0.0.${n}`);
     const probe = hosts(Object.fromEntries(all.map((host) => [host, [unreachable(host), found(host)]])));
