@@ -2,7 +2,7 @@ import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { isSlipwayError } from '../../base/errors.ts';
 import type { Facts } from '../../facts/facts.ts';
-import { aborted, back, personAt, type Live, type Person } from '../ask/person.ts';
+import { aborted, back, personAt, type Back, type Live, type Person } from '../ask/person.ts';
 import { secretFromEnvironment } from '../ask/prompts.ts';
 import type { Io } from '../io.ts';
 import { errorText } from '../result/error-text.ts';
@@ -17,7 +17,7 @@ import { keptFor, type Kept } from './kept.ts';
 import { type Confidence, mendHosts, refuseFailures, secretOf } from './mend.ts';
 import { checkFlags, type InitOptions, unanswerable } from './options.ts';
 import { type Probe, sshProbe } from './probe.ts';
-import { questions, type Answers, type Known } from './questions.ts';
+import type { Answers, Known } from './questions.ts';
 import { checkControlPlanes } from './roles.ts';
 import { createSurvey, type Survey } from './survey.ts';
 import type { Wizard } from './wizard.ts';
@@ -119,11 +119,8 @@ interface Parts {
 async function withPerson(wizard: Wizard, { person, survey, confidence, judge, next }: Parts): Promise<number> {
   const { options, paint, say } = wizard;
   await mayWrite(wizard, person);
-  const kept = keptFor(wizard.file, wizard.io);
-  // What flags say is not asked again, nor taken from the last time.
-  const isOpen = (key: string): boolean => questions[key as keyof Answers].given(options, wizard.home) === undefined;
-  const before = isOpen('hosts') ? await goOnWith(kept, { person, say }) : {};
-  let said: Partial<Answers> = Object.fromEntries(Object.entries(before).filter(([key]) => isOpen(key)));
+  const kept = keptFor(wizard);
+  let said = await goOnWith(kept, { person, say });
   const looks = options.connect !== false;
   const follow = (now: Partial<Answers>): void => {
     const { answers, complete } = settle(now, known());
@@ -171,18 +168,24 @@ async function withPerson(wizard: Wizard, { person, survey, confidence, judge, n
     return await finish(wizard, { draft, blocked: remarksOn(draft, { judge, paint }).blocked, person, next, confided });
   } catch (error) {
     if (!isSlipwayError(error) || error.code !== 'ABORTED' || Object.keys(kept.read()).length === 0) throw error;
-    throw aborted(error, 'your answers are kept: slipway init goes on from here');
+    throw aborted(error, 'your answers are kept: the same command goes on from here');
   }
 }
 
 /** The answers of a wizard that was left, when the person wants them. */
 async function goOnWith(kept: Kept, { person, say }: { person: Person; say: Wizard['say'] }): Promise<Partial<Answers>> {
   const said = kept.read();
-  if (said.hosts === undefined) return {};
+  if (Object.keys(said).length === 0) return {};
+  const { hosts } = said;
   say(
-    `The last time you came as far as ${said.hosts.length === 1 ? 'one host' : `${said.hosts.length} hosts`}: ${said.hosts.map(keyOf).join(', ')}`,
+    hosts === undefined
+      ? 'Answers of the last time are kept.'
+      : `The last time you came as far as ${hosts.length === 1 ? 'one host' : `${hosts.length} hosts`}: ${hosts.map(keyOf).join(', ')}`,
   );
-  if ((await person.confirm({ message: 'Go on from there?', default: true })) === true) return said;
+  // There is no question before this one, and only a no throws answers away.
+  let goesOn: boolean | Back = back;
+  while (goesOn === back) goesOn = await person.confirm({ message: 'Go on from there?', default: true });
+  if (goesOn) return said;
   kept.forget();
   return {};
 }
@@ -231,9 +234,9 @@ interface Finish {
 
 /** Writes the file; what comes next is said, or done when the person wants it. */
 async function finish(wizard: Wizard, { draft, blocked, person, next, confided }: Finish): Promise<number> {
-  const { options, io, file, say } = wizard;
+  const { options, say } = wizard;
   await writeClusterFile(wizard, draftText(draft));
-  keptFor(file, io).forget();
+  keptFor(wizard).forget();
   if (options.file === '-') return exitCodes.ok;
   say(`Wrote ${options.file}.`);
   const named = options.file === 'cluster.yaml' ? '' : ` -f ${options.file}`;

@@ -3,10 +3,10 @@ import { dirname, join } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
 import * as z from 'zod';
 import { sha256Of } from '../../base/digest.ts';
-import type { Io } from '../io.ts';
 import { logDirectory } from '../run/log-file.ts';
 import { hostText, parseHostList } from './hosts-input.ts';
-import type { Answers } from './questions.ts';
+import { questions, type Answers } from './questions.ts';
+import type { Wizard } from './wizard.ts';
 
 const text = z.string().max(1000);
 const answers = z
@@ -35,23 +35,29 @@ const answers = z
     serviceCidr: text,
     flannel: z.enum(['vxlan', 'host-gw', 'wireguard', 'udp']),
     metricsServer: z.boolean(),
+    /** A digest of the flags that they were given under. */
+    flags: text,
   })
   .partial();
 
 /** The answers of a wizard that was left, for the next one that writes the same file. Passwords are not among them. */
 export interface Kept {
-  /** Nothing when there is nothing, or when it cannot be read. */
+  /** Nothing when there is nothing, or when it cannot be read. Under other flags than then, what these say is left out. */
   read(): Partial<Answers>;
   write(said: Partial<Answers>): void;
   forget(): void;
 }
 
-export function keptFor(file: string, io: Pick<Io, 'env'>): Kept {
+export function keptFor({ file, io, options, home }: Wizard): Kept {
   const path = join(dirname(logDirectory(io)), 'init', `${sha256Of(file).slice(0, 16)}.json`);
+  const flags = sha256Of(JSON.stringify({ ...options, file: undefined, force: undefined }));
+  const isOpen = (key: string): boolean =>
+    (key === 'controlPlanes' ? options.controlPlanes : questions[key as keyof Answers].given(options, home)) === undefined;
   return {
     read() {
       try {
-        return answers.parse(JSON.parse(readFileSync(path, 'utf8'))) as Partial<Answers>;
+        const { flags: then, ...said } = answers.parse(JSON.parse(readFileSync(path, 'utf8')));
+        return Object.fromEntries(Object.entries(said).filter(([key]) => then === flags || isOpen(key)));
       } catch {
         return {};
       }
@@ -59,7 +65,7 @@ export function keptFor(file: string, io: Pick<Io, 'env'>): Kept {
     write(said) {
       try {
         mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-        writeFileAtomic.sync(path, JSON.stringify(said), { mode: 0o600 });
+        writeFileAtomic.sync(path, JSON.stringify({ ...said, flags }), { mode: 0o600 });
       } catch {
         // A convenience: a home directory that cannot be written to is no reason to stop.
       }

@@ -230,7 +230,7 @@ describe('at a terminal', () => {
     await expect(run({ 'Hosts:': ['10.0.0.[11-12]'], 'Name of': ['kept'], [SUMMARY]: [leave] })).rejects.toMatchObject({
       code: 'ABORTED',
       category: 'aborted',
-      hint: 'your answers are kept: slipway init goes on from here',
+      hint: 'your answers are kept: the same command goes on from here',
     });
     expect(readdirSync(directory)).toEqual(['state']);
     const { questions } = await run({});
@@ -239,6 +239,20 @@ describe('at a terminal', () => {
     // What was written is kept no longer.
     const again = await run({ 'Hosts:': ['10.0.0.14'] }, { more: { force: true } });
     expect(again.questions.asked[0]).toBe('Hosts:');
+  });
+
+  test.each([
+    { again: {}, user: 'admin', name: 'kept' },
+    { again: { name: 'other' }, user: 'ubuntu', name: 'other' },
+  ])('answers are kept beside --host too, and Escape does not lose them; new flags come first: $again', async ({ again, user, name }) => {
+    const leave = (() => {
+      throw aborted();
+    }) as () => never;
+    const more = { host: ['ubuntu@10.0.0.11'] };
+    const answers = { 'Name of': ['kept'], [SUMMARY]: ['user', 'metricsServer', leave], 'Log in as': ['admin'], 'Install metrics': [true] };
+    await expect(run(answers, { more })).rejects.toMatchObject({ hint: 'your answers are kept: the same command goes on from here' });
+    await run({ 'Go on': [back, true] }, { more: { ...more, ...again } });
+    expect(written()).toMatchObject({ name, addons: { metricsServer: true }, hosts: [{ ssh: { user } }] });
   });
 
   test('what is typed and then left by Escape changes nothing', async () => {
