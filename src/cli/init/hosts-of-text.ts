@@ -112,9 +112,7 @@ function yamlGroups(document: Variables): Map<string, Group> {
   const read = (name: string, value: unknown): void => {
     const group = mapping(value) ?? {};
     const children = mapping(group['children']) ?? {};
-    const hosts = Object.entries(mapping(group['hosts']) ?? {}).flatMap(([host, variables]) =>
-      spread(host).map((one) => [one, mapping(variables) ?? {}] as const),
-    );
+    const hosts = Object.entries(mapping(group['hosts']) ?? {}).flatMap(([host, variables]) => spread(host, mapping(variables) ?? {}));
     const before = groups.get(name);
     groups.set(name, {
       hosts: new Map([...(before?.hosts ?? []), ...hosts]),
@@ -143,7 +141,7 @@ function iniGroups(text: string): Map<string, Group> {
       group(name);
     } else if (part === 'children') group(name).children.push(line);
     else if (part === 'vars') groups.set(name, { ...group(name), variables: { ...group(name).variables, ...assignments(line) } });
-    else for (const host of spread(line.split(/\s/)[0]!)) group(name).hosts.set(host, assignments(line));
+    else for (const [host, variables] of spread(line.split(/\s/)[0]!, assignments(line))) group(name).hosts.set(host, variables);
   }
   return groups;
 }
@@ -158,7 +156,10 @@ function assignments(line: string): Variables {
   );
 }
 
-/** Ansible's ranges: `node[01:20]`. */
-function spread(name: string): string[] {
-  return expand(name.replaceAll(/\[(\d+):(\d+)\]/g, '[$1-$2]')) ?? [name];
+/** The hosts that Ansible makes of one name, which may have ranges and a port: `node[01:20]:2222`. */
+function spread(name: string, variables: Variables): [string, Variables][] {
+  return (expand(name.replaceAll(/\[(\d+):(\d+)\]/g, '[$1-$2]')) ?? [name]).map((one) => {
+    const [, host, port] = /^([^:]+):(\d+)$/.exec(one) ?? [];
+    return host === undefined ? [one, variables] : [host, { ansible_port: port, ...variables }];
+  });
 }

@@ -44,6 +44,17 @@ test('an inventory of Ansible in YAML gives the same', () => {
   ]);
 });
 
+test.each(['[nodes]\n10.0.0.11:2222\nw[1:2]:2200\n[other]\n10.0.0.11\n', 'nodes:\n  hosts:\n    10.0.0.11:2222:\n    w[1:2]:2200:\n'])(
+  'a port behind a host of an inventory is its port: %j',
+  (text) => {
+    expect(hostsOfText(text)).toEqual([
+      { address: '10.0.0.11', port: 2222 },
+      { address: 'w1', port: 2200 },
+      { address: 'w2', port: 2200 },
+    ]);
+  },
+);
+
 test('a file of kubeasz gives its masters and nodes under their names, and not its load balancers', () => {
   const text = `[etcd]
 192.168.1.1
