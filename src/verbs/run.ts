@@ -7,6 +7,7 @@ import type { Plan } from '../engine/plan.ts';
 import type { Context } from '../phases/context/context.ts';
 import { explainDrain } from '../phases/steps/drain.ts';
 import { operator } from '../phases/context/operator.ts';
+import { noteNodeNames } from './node-names.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { noteDebts } from './owed.ts';
 import { refuseUnwritable } from './own-files.ts';
@@ -39,9 +40,13 @@ interface Owing {
   pays: boolean;
 }
 
-/** Runs the pipeline of a verb, notes what hosts that it went on without are owed, also when it fails halfway, and tells the end. */
+/** Runs the pipeline of a verb, notes the names of its hosts and what those that it went on without are owed, also when it fails halfway, and tells the end. */
 export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays }: Owing): Promise<Finish> {
   let context: Context | undefined;
+  const note = async (found: Context, paid: boolean): Promise<void> => {
+    await noteDebts(open, found, { paid });
+    await noteNodeNames(open.state.directory, found);
+  };
   const finish = await runPipeline({
     ...pipeline,
     operator: (gathered) => {
@@ -52,11 +57,11 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
       await pipeline.record?.(gathered);
       if (context !== undefined) await renewCopies(open, context);
       context = undefined;
-      await noteDebts(open, gathered.context, { paid: pays });
+      await note(gathered.context, pays);
     },
   }).catch(async (error: unknown) => {
     // Why it failed is worth more than why that could not be noted.
-    if (context !== undefined) await noteDebts(open, context, { paid: false }).catch(() => {});
+    if (context !== undefined) await note(context, false).catch(() => {});
     throw error;
   });
   return conclude(open, finish);

@@ -52,6 +52,8 @@ export interface Context {
   /** Files of the operator's machine that the cluster file names for its hosts, by their references; undefined where they were not read. */
   ownFiles?: ReadonlyMap<string, Buffer> | undefined;
   inventory: Inventory;
+  /** Which nodes the hosts without a name in the file were in earlier runs, by their addresses in it. */
+  nodeNames?: Readonly<Record<string, string>> | undefined;
   /** The id that the state directory keeps; see identity.ts. */
   clusterId?: string | undefined;
   /** Milliseconds since 1970. */

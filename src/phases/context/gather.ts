@@ -56,6 +56,7 @@ export interface GatherOptions {
   /** As Context.packages. */
   packages?: readonly LockedArtefact[] | undefined;
   state: State;
+  nodeNames?: Context['nodeNames'];
   render: Render;
   /** Milliseconds since 1970. */
   now: number;
@@ -131,6 +132,7 @@ export async function gather(options: GatherOptions): Promise<Gathered<Context>>
     lock: { version: 1, artifacts: await knownArtefacts(found, facts, store) },
     ...(options.packages ? { packages: options.packages } : {}),
     inventory: state.inventory(),
+    nodeNames: options.nodeNames,
     clusterId: await clusterId(state),
     now,
     render,

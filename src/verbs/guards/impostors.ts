@@ -2,9 +2,10 @@ import { SlipwayError, SlipwayErrors } from '../../base/errors.ts';
 import { isControlPlane } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { reservedAddressComplaint, reservedNameComplaint } from '../../config/reserved.ts';
-import { plannedHosts, type Context } from '../../phases/context/context.ts';
+import { plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { claimedName } from '../../phases/context/normalise.ts';
+import { isLocated, knownAddress, knownName } from './known-nodes.ts';
 
 /**
  * Refuses names and addresses under which a host would be taken for somebody else: they go into its certificates, and where the cluster file has
@@ -15,9 +16,9 @@ import { claimedName } from '../../phases/context/normalise.ts';
 export function refuseImpostors(context: Context): void {
   const errors = plannedHosts(context).flatMap((host) => {
     const name = nameComplaint(context, host);
-    const address = addressComplaint(context.cluster, host);
+    const address = addressComplaint(context, host);
     return [
-      ...(name === undefined ? [] : [refusal(host, { code: 'HOST_NAME_INVALID', what: `its name ${name}`, field: 'name' })]),
+      ...(name === undefined ? [] : [wrongName(host, name)]),
       ...(name === undefined && isTaken(context, host) ? [taken(host)] : []),
       ...(address === undefined
         ? []
@@ -32,6 +33,21 @@ export function refuseImpostors(context: Context): void {
     errors,
   );
 }
+
+/**
+ * Under the name of another node a host would have that one drained and deleted in its place.
+ *
+ * @throws SlipwayError HOST_NAME_INVALID (refused).
+ */
+export function refuseNamesOfOthers(context: Context): void {
+  for (const host of plannedHosts(context).filter((one) => !one.named && wasRead(context, one))) {
+    const complaint = ownerComplaint(context, host);
+    if (complaint !== undefined) throw wrongName(host, complaint);
+  }
+}
+
+const wrongName = (host: Host, complaint: string): SlipwayError =>
+  refusal(host, { code: 'HOST_NAME_INVALID', what: `its name ${complaint}`, field: 'name' });
 
 function refusal({ name }: Host, { code, what, field }: { code: string; what: string; field: string }): SlipwayError {
   return new SlipwayError(`${name}: ${what}`, {
@@ -52,9 +68,21 @@ function nameComplaint(context: Context, host: Host): string | undefined {
   const reserved = reservedNameComplaint(name, cluster.network);
   if (reserved !== undefined) return `${name} ${reserved}`;
   if (isOfTheApi(cluster, host, name)) return `${name} is one that the API has`;
-  const other = cluster.hosts.find((one) => one !== host && !one.named && claimedName(facts[one.name]) === name);
-  if (other) return `${name} is also that of ${other.name}`;
-  return undefined;
+  return ownerComplaint(context, host);
+}
+
+/** Hosts that were read speak for their names themselves, so that they may change their addresses; for the others the state directory does. */
+function ownerComplaint(context: Context, host: Host): string | undefined {
+  const { name, address } = host;
+  const others = context.cluster.hosts.filter((one) => one !== host && !one.named);
+  const rival = others.find((one) => claimedName(context.facts[one.name]) === name);
+  if (rival) return `${name} is also that of ${rival.name}`;
+  const was = knownName(context, host);
+  if (was === name) return undefined;
+  const owner = others.find((one) => knownName(context, one) === name);
+  if (owner) return wasRead(context, owner) ? undefined : `${name} is that of ${owner.address}, and it is ${address} that says so`;
+  const nodes = registeredNodes(context);
+  return was !== undefined && nodes?.has(was) && nodes.has(name) ? `${name} is that of another node: ${address} is ${was}` : undefined;
 }
 
 /** A host that calls itself as another one is reached was not given that name. */
@@ -78,13 +106,13 @@ function taken({ name, address }: Host): SlipwayError {
   });
 }
 
-function addressComplaint(cluster: Cluster, host: Host): string | undefined {
+function addressComplaint(context: Context, host: Host): string | undefined {
+  const { cluster } = context;
   const { privateAddress: own } = host;
-  // What the file has is the operator's word, the address of its login included.
-  if (own === undefined || host.located || own === host.address) return undefined;
+  if (own === undefined || isLocated(host)) return undefined;
   const reserved = reservedAddressComplaint(own, cluster.network);
   if (reserved !== undefined) return `${own} ${reserved}`;
-  const other = cluster.hosts.find((one) => one !== host && (one.privateAddress === own || one.address === own));
+  const other = cluster.hosts.find((one) => one !== host && (knownAddress(context, one) === own || one.address === own));
   if (other) return `${own} is also that of ${other.name}`;
   return isOfTheApi(cluster, host, own) ? `${own} is one that the API has` : undefined;
 }

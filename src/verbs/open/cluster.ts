@@ -16,6 +16,7 @@ import { stateDirectory, type State } from '../../pki/state.ts';
 import { createFleet, type FleetOptions } from '../../remote/fleet.ts';
 import type { Runner, RunnerStats } from '../../remote/runner.ts';
 import { identityProblem, type IdentityOptions } from '../guards/identity.ts';
+import { readNodeNames } from '../node-names.ts';
 import { openAnyState } from './state.ts';
 import { bundleOf, storeFor, type Bundle, type Environment } from './store.ts';
 import { targetsOf } from './targets.ts';
@@ -117,6 +118,7 @@ export async function openCluster({
         // What hosts have called themselves before does not decide who is asked.
         runner: ({ name }: Host) => connect(name, name),
         packages: await bundle?.packages(),
+        nodeNames: await readNodeNames(state.directory),
         now: Date.now(),
       });
       loadedName = new Map(cluster.hosts.map((host, i) => [gathered.context.cluster.hosts[i]!.name, host.name]));

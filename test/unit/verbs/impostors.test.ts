@@ -1,4 +1,8 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
+import { remove } from '../../../playbooks/remove.ts';
 import { declarations } from '../../../src/components/declare.ts';
 import { isSlipwayError } from '../../../src/base/errors.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
@@ -7,7 +11,9 @@ import type { Facts } from '../../../src/facts/facts.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { normalise } from '../../../src/phases/context/normalise.ts';
-import { refuseImpostors } from '../../../src/verbs/guards/impostors.ts';
+import type { Issued } from '../../../src/pki/types.ts';
+import { refuseImpostors, refuseNamesOfOthers } from '../../../src/verbs/guards/impostors.ts';
+import { noteNodeNames, readNodeNames } from '../../../src/verbs/node-names.ts';
 import { contextOf } from '../phases/context.ts';
 import { clusterOf, healthy, hosts } from '../preflight/hosts.ts';
 
@@ -16,11 +22,13 @@ interface Telling {
   /** What w-1 says of itself. */
   w1?: Partial<Facts>;
   named?: boolean;
+  /** Who is not read. */
+  without?: string;
   states?: Context['states'];
 }
 
 /** Three hosts that the file knows by DNS names: what they are called and where they live they tell themselves. */
-function told({ spec, w1 = {}, named = false, states = {} }: Telling): Context {
+function told({ spec, w1 = {}, named = false, without, states = {} }: Telling): Context {
   const base = clusterOf(spec);
   const address = (name: string): string => `${name}.example`;
   const cluster: Cluster = {
@@ -28,7 +36,9 @@ function told({ spec, w1 = {}, named = false, states = {} }: Telling): Context {
     hosts: base.hosts.map((host) => ({ ...host, named, address: address(host.name), name: named ? host.name : address(host.name) })),
   };
   const facts = Object.fromEntries(
-    Object.entries(hosts).map(([name, ip]) => [named ? name : address(name), { ...healthy(name, ip), ...(name === 'w-1' ? w1 : {}) }]),
+    Object.entries(hosts)
+      .filter(([name]) => name !== without)
+      .map(([name, ip]) => [named ? name : address(name), { ...healthy(name, ip), ...(name === 'w-1' ? w1 : {}) }]),
   );
   return { ...contextOf(spec), ...normalise(cluster, facts), states };
 }
@@ -115,5 +125,69 @@ describe('a host cannot live', () => {
     expect(refusal(context)).toBeUndefined();
     const names = declarations(context, context.cluster.hosts[1]!).flatMap(({ declaration }) => declaration.certificates ?? []);
     expect(names.flatMap(({ ipAddresses }) => ipAddresses)).toEqual(['10.0.0.21']);
+  });
+});
+
+describe('what the state directory knows of hosts', () => {
+  const nodeNames = { 'cp-1.example': 'cp-1', 'w-1.example': 'w-1', 'w-2.example': 'w-2' };
+  const states = { 'cp-1': { ...emptyState, probes: { [NODES_PROBE.name]: 'ready w-1 True\nready w-2 True\nready w-7 True' } } };
+  const issued = (address: string): Issued => ({ issuedFor: { 'IP addresses': address }, notAfter: 1 }) as unknown as Issued;
+  const inventory = { authorities: {}, secrets: {}, certificates: { 'w-2/kubelet-server': issued('10.0.0.22') } };
+  /** A run for w-1, which says that it was installed as that. */
+  const claiming = (host: string, w1: Partial<Facts> = {}): Context => ({
+    ...told({ w1: { cluster: { host }, ...w1 }, without: 'w-2', states }),
+    ...{ limit: [host], nodeNames, inventory },
+  });
+
+  test('keeps the name of one that is not read', () => {
+    expect(refusal(claiming('w-1'))).toBeUndefined();
+    expect(refusal(claiming('w-2'))).toBe('HOST_NAME_INVALID w-2: its name w-2 is that of w-2.example, and it is w-1.example that says so');
+  });
+
+  test('and its address', () => {
+    expect(refusal(claiming('w-1', living('10.0.0.22')))).toBe(
+      'HOST_ADDRESS_INVALID w-1: its address 10.0.0.22 is also that of w-2.example',
+    );
+  });
+
+  test('and the name of a node that the file does not have', () => {
+    expect(refusal(claiming('w-7'))).toBe('HOST_NAME_INVALID w-7: its name w-7 is that of another node: w-1.example is w-1');
+  });
+
+  test('by its certificate, where no name was noted yet', () => {
+    const context = claiming('w-2');
+    const all = context.cluster.hosts.with(2, { ...context.cluster.hosts[2]!, privateAddress: '10.0.0.22', located: true });
+    expect(refusal({ ...context, nodeNames: {}, cluster: { ...context.cluster, hosts: all } })).toMatch(/w-2 is that of w-2.example/);
+  });
+
+  test('lets no other node be removed in the place of a host', () => {
+    expect(remove({} as Parameters<typeof remove>[0]).checks).toContain(refuseNamesOfOthers);
+    expect(() => refuseNamesOfOthers(claiming('w-1'))).not.toThrow();
+    expect(() => refuseNamesOfOthers(claiming('w-2'))).toThrow('is that of w-2.example');
+    expect(() => refuseNamesOfOthers({ ...told({ w1: { cluster: { host: 'w-2' } } }), limit: ['w-2'] })).toThrow('is also that of');
+  });
+
+  test.each([
+    ['a host move', { 'old.example': 'w-1' }],
+    ['a host move to where a removed one was', { 'old.example': 'w-1', 'w-1.example': 'w-9' }],
+    ['two hosts exchange their addresses', { 'w-1.example': 'w-2', 'w-2.example': 'w-1' }],
+  ])('lets %s', (_, before) => {
+    const context = told({ w1: { cluster: { host: 'w-1' } }, states });
+    const facts = { ...context.facts, 'w-2': { ...context.facts['w-2']!, cluster: { host: 'w-2' } } };
+    expect(refusal({ ...context, facts, nodeNames: before })).toBeUndefined();
+  });
+
+  test('is noted of the hosts of a run alone, each name at its last address', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'slipway-names-'));
+    const context = told({});
+    await noteNodeNames(directory, told({ named: true }));
+    expect(await readNodeNames(directory)).toEqual({});
+    await noteNodeNames(directory, context);
+    await noteNodeNames(directory, { ...told({ w1: { hostname: 'w-2' } }), limit: ['cp-1'] });
+    expect(await readNodeNames(directory)).toEqual(nodeNames);
+    const moved = context.cluster.hosts.with(1, { ...context.cluster.hosts[1]!, address: 'new.example' });
+    await noteNodeNames(directory, { ...context, cluster: { ...context.cluster, hosts: moved } });
+    expect(await readNodeNames(directory)).toEqual({ 'cp-1.example': 'cp-1', 'new.example': 'w-1', 'w-2.example': 'w-2' });
+    await rm(directory, { recursive: true });
   });
 });
