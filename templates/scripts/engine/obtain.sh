@@ -10,7 +10,7 @@ s_obtain() {
     case $s_from in
       '') return 1 ;;
       here) head -c "$3" >"$4"; return ;;
-      *) s_take "$2" "$4" </dev/null && return ;;
+      *) s_take "$2" "$4" "$3" </dev/null && return ;;
     esac
   done
 }
@@ -18,9 +18,10 @@ s_take() {
   # He gives to one after the other: only whether he can be reached is known at once.
   ! command -v bash >/dev/null || timeout 5 bash -c ': <>"/dev/tcp/$0/$1"' "$s_from" "$s_port" 2>/dev/null || return 1
   printf '%s\n' "$AUTHORITY" >"$2.authority"
+  # However much he sends, no more is taken than the archive and the few lines ahead of it.
   printf 'GET /%s HTTP/1.0\r\n\r\n' "$1" |
     timeout 500 openssl s_client -quiet -verify_return_error -verify_ip "$s_from" -CAfile "$2.authority" -connect "$s_from:$s_port" 2>/dev/null |
-    sed '1,/^\r$/d' >"$2"
+    head -c "$(($3 + 1024))" | sed '1,/^\r$/d' >"$2"
   rm -f "$2.authority"
   [ "$(openssl dgst -sha256 -r "$2" | cut -c 1-64)" = "$1" ] && s_checked=$1
 }

@@ -20,7 +20,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { sha256Of } from '../../../src/base/digest.ts';
 import { execute, type Outcome } from '../../../src/engine/execute.ts';
 import { digestOf } from '../../../src/engine/plan.ts';
-import { createRelay, type Sharing } from '../../../src/engine/relay.ts';
+import { createRelay, obtaining, type Sharing } from '../../../src/engine/relay.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import { openState, type State } from '../../../src/pki/state.ts';
 import { shellHost, type ShellHost } from '../../helpers/shell-host.ts';
@@ -125,6 +125,15 @@ test('what a host gives in place of an archive is refused, and the archive is se
   });
   expect(outcome).toMatchObject({ failures: [], done: NAMES.length });
   for (const host of NAMES) expect([host, has(host)]).toEqual([host, 'the kubelet\n']);
+});
+
+test('of a host that gives more than the archive, hardly more is taken', () => {
+  const taken = join(root, 'taken');
+  const giver = `timeout() { [ "$2" = bash ] || { printf 'HTTP/1.0 200 ok\\r\\n\\r\\n'; head -c 5000000 /dev/zero; }; }`;
+  const script = `${obtaining('authority')}\n${giver}\ns_report() { :; }\n! s_obtain 0 digest 10000 "$0"`;
+  execFileSync('sh', ['-c', script, taken], { input: '127.0.0.1 1\n' });
+  expect(statSync(taken).size).toBeGreaterThanOrEqual(10_000);
+  expect(statSync(taken).size).toBeLessThan(12_000);
 });
 
 test('a host goes on giving without heartbeats while an archive arrives, and ends when that has stopped', async () => {
