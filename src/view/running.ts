@@ -1,6 +1,7 @@
 import { once } from '../base/once.ts';
 import { scriptOf } from '../base/scripts.ts';
-import { BIN } from '../components/topology.ts';
+import { BIN, isControlPlane, isServer } from '../components/topology.ts';
+import type { Host } from '../config/cluster.ts';
 import type { HostState } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
 
@@ -67,9 +68,17 @@ export function runningOn({ states }: Pick<Observed, 'states'>, host: string): R
   return state === undefined ? { versions: {}, flags: {} } : read(state);
 }
 
-/** The version of a daemon on each host that told one. */
+/** Whose word counts for a daemon that not all hosts have. Control planes have an etcd in any case, for its etcdctl. */
+const HOSTS_OF: Readonly<Partial<Record<Daemon, (host: Host) => boolean>>> = {
+  'kube-apiserver': isControlPlane,
+  'kube-controller-manager': isControlPlane,
+  'kube-scheduler': isControlPlane,
+  etcd: isServer,
+};
+
+/** The version of a daemon on each host that told one, and has it by its roles. */
 export const versionsOf = ({ cluster, states }: Observed, daemon: Daemon): { host: string; version: string }[] =>
-  cluster.hosts.flatMap(({ name }) => {
+  cluster.hosts.filter(HOSTS_OF[daemon] ?? (() => true)).flatMap(({ name }) => {
     const version = runningOn({ states }, name).versions[daemon];
     return version === undefined ? [] : [{ host: name, version }];
   });

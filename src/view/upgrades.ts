@@ -1,4 +1,5 @@
 import semver from 'semver';
+import { controlPlanes, etcdMembers } from '../components/topology.ts';
 import { VAR } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
 import { versionsOf } from './running.ts';
@@ -23,8 +24,9 @@ interface Snapshot extends Way {
   path: string;
 }
 
+/** Only members of etcd have any. */
 export const snapshots = ({ cluster, states }: Observed): Snapshot[] =>
-  cluster.hosts.flatMap(({ name: host }) =>
+  etcdMembers(cluster).flatMap(({ name: host }) =>
     (states[host]?.probes[UPGRADES_PROBE.name] ?? '').split('\n').flatMap((line) => {
       const [, from, to] = /^(\d+\.\d+\.\d+)-to-(\d+\.\d+\.\d+)\.db$/.exec(line) ?? [];
       return from === undefined ? [] : [{ from, to: to!, host, path: `${SNAPSHOTS}/${line}` }];
@@ -35,11 +37,18 @@ export const snapshots = ({ cluster, states }: Observed): Snapshot[] =>
 export const snapshotOf = (observed: Observed, version: string): Snapshot | undefined =>
   snapshots(observed).findLast(({ from, to }) => from === version && semver.gt(to, from));
 
-/** The versions that API servers and kubelets run, in ascending order. Several: an upgrade was stopped, or went on without a host. */
-export const versionsRunning = (observed: Observed): string[] =>
-  [
-    ...new Set((['kube-apiserver', 'kubelet'] as const).flatMap((daemon) => versionsOf(observed, daemon).map(({ version }) => version))),
-  ].sort(semver.compare);
+/**
+ * The versions that API servers and kubelets run, in ascending order. Several: an upgrade was stopped, or went on without a host. No worker is ever ahead of the
+ * control planes: one that says so does not decide where the cluster goes.
+ */
+export function versionsRunning(observed: Observed): string[] {
+  const told = (['kube-apiserver', 'kubelet'] as const)
+    .flatMap((daemon) => versionsOf(observed, daemon))
+    .toSorted((a, b) => semver.compare(a.version, b.version));
+  const planes = controlPlanes(observed.cluster).map(({ name }) => name);
+  const newest = told.findLast(({ host }) => planes.includes(host))?.version;
+  return [...new Set(told.map(({ version }) => version))].filter((version) => newest === undefined || semver.lte(version, newest));
+}
 
 /**
  * What the cluster had before its last upgrade, which may have been stopped; what it has, when it was taken back already. `noted`: the version of the cluster

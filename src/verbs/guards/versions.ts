@@ -106,7 +106,7 @@ export function refuseUnsafeVersions(context: Context): void {
  * Refuses to take a cluster back further than is safe, and says what stays. What an API server writes, the one of the minor before can read, and no older one.
  *
  * @see https://kubernetes.io/docs/reference/using-api/deprecation-policy/ (rule 4b)
- * @throws SlipwayError NOTHING_TO_UPGRADE, MINOR_SKIPPED, NODE_TOO_NEW (refused).
+ * @throws SlipwayError NOTHING_TO_UPGRADE, NOTHING_TO_ROLL_BACK, MINOR_SKIPPED, NODE_TOO_NEW (refused).
  */
 export function refuseUnsafeRollback(context: Context, { emit }: Pick<OpenCluster, 'emit'>): void {
   const wanted = context.versions.kubernetes;
@@ -116,6 +116,12 @@ export function refuseUnsafeRollback(context: Context, { emit }: Pick<OpenCluste
     .at(-1);
   if (newest === undefined)
     throw refusal('NOTHING_TO_UPGRADE', 'no API server runs on the control planes', 'slipway status shows what is wrong with the cluster');
+  if (semver.gt(wanted, newest))
+    throw refusal(
+      'NOTHING_TO_ROLL_BACK',
+      `the cluster runs ${newest}, and ${wanted} is no way back`,
+      'slipway status shows what each host says that it runs',
+    );
   if (semver.minor(newest) > semver.minor(wanted) + 1)
     throw refusal(
       'MINOR_SKIPPED',

@@ -5,7 +5,7 @@ import { isSlipwayError } from '../../../src/base/errors.ts';
 import { neverBegun, waitsFor } from '../../../src/engine/order.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { ScriptAction, Step } from '../../../src/engine/step.ts';
-import { ladder, nextVersion, refuseUnsafeRollback, refuseUnsafeVersions } from '../../../src/verbs/guards/versions.ts';
+import { ladder, nextVersion, refuseUnsafeRollback, refuseUnsafeVersions, waysFrom } from '../../../src/verbs/guards/versions.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
@@ -165,6 +165,7 @@ describe('the way back', () => {
     expect(refusal(back)).toBeUndefined();
     expect(refusal({ ...back, limit: ['cp-1', 'w-1'] })).toBe('NODE_TOO_NEW');
     expect(refusal({ ...going('1.37.2', '1.35.4'), upgrading: back.upgrading })).toBe('MINOR_SKIPPED');
+    expect(refusal({ ...going('1.36.3', '1.37.2'), upgrading: back.upgrading })).toBe('NOTHING_TO_ROLL_BACK');
   });
 });
 
@@ -189,6 +190,19 @@ describe('what a cluster had before', () => {
     const back = runs('1.36.3', '1.35.4-to-1.36.3.db\n1.36.3-to-1.37.2.db\n1.37.2-to-1.36.3.db\n1.36.3-to-1.36.3.db');
     expect(snapshotOf(back, '1.36.3')).toMatchObject({ host: 'cp-1', path: '/var/lib/slipway/before-upgrade/1.36.3-to-1.37.2.db' });
     expect(snapshotOf(back, '1.37.2')).toBeUndefined();
+  });
+
+  test.each([
+    [UPGRADES_PROBE.name, '1.36.3-to-1.37.2.db'],
+    [RUNNING_PROBE.name, 'runs kube-apiserver 1.37.2'],
+    [RUNNING_PROBE.name, 'runs kube-apiserver 1.34.0'],
+    [RUNNING_PROBE.name, 'runs kubelet 1.37.2'],
+  ])('is not for a worker to say: %s %s', (probe, text) => {
+    const context = runs('1.36.3', '1.35.4-to-1.36.3.db');
+    const { probes, ...rest } = context.states['w-1']!;
+    const lied = { ...context, states: { ...context.states, 'w-1': { ...rest, probes: { ...probes, [probe]: text } } } };
+    expect(waysFrom(lied)).toEqual(waysFrom(context));
+    expect(snapshotOf(lied, '1.36.3')).toBeUndefined();
   });
 
   test('is in the cluster file until an upgrade ends', () => {
