@@ -3,7 +3,9 @@ import type { ClusterTraces, Facts } from './facts.ts';
 import { readAddresses, readAdmitted, readChains, readLinks, readRoute, readRoutes, readSockets } from './network-output.ts';
 import { address, hostnameOf, printable, wholeNumber, word } from './values.ts';
 
-const architectures: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64', armv7l: 'arm', i686: '386' };
+// Maps: an object has a `constructor` for the host that says so.
+const architectures = new Map(Object.entries({ x86_64: 'amd64', aarch64: 'arm64', armv7l: 'arm', i686: '386' }));
+const selinuxModes = new Map(Object.entries({ '1': 'enforcing', '0': 'permissive' } as const));
 
 /** Whether this line carries the host's clock: the moment it arrives is the operator's clock for parseFacts. */
 export function isClockLine(line: string): boolean {
@@ -39,7 +41,7 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
   return {
     hostname: hostnameOf(readHostname(section('files')), host),
     os,
-    arch: architectures[values.get('arch') ?? ''] ?? word(values.get('arch')),
+    arch: architectures.get(values.get('arch') ?? '') ?? word(values.get('arch')),
     kernel: word(values.get('kernel')),
     init: files.get('/proc/1/comm') ?? '',
     systemdVersion: Number(/^systemd (\d+)/.exec(values.get('systemd') ?? '')?.[1] ?? 0),
@@ -113,7 +115,7 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
       ...(section('admitted').length === 0 ? {} : { admitted: readAdmitted(section('admitted')) }),
     },
     fapolicyd: services.has('fapolicyd') && !services.has('fapolicyd-rules'),
-    selinux: ({ '1': 'enforcing', '0': 'permissive' } as const)[files.get('/sys/fs/selinux/enforce') ?? ''] ?? 'disabled',
+    selinux: selinuxModes.get(files.get('/sys/fs/selinux/enforce') ?? '') ?? 'disabled',
     listening: readSockets(section('sockets')),
     resolvConf: readResolv(section('resolv')),
     commands,

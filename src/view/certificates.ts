@@ -32,7 +32,8 @@ export function heldIn(printed: string): (certificate: Placed) => Held {
 export function endOf(text = ''): number | undefined {
   const begin = text.indexOf('-----BEGIN');
   try {
-    return begin === -1 ? undefined : Date.parse(new X509Certificate(text.slice(begin)).validTo);
+    const end = begin === -1 ? NaN : Date.parse(new X509Certificate(text.slice(begin)).validTo);
+    return Number.isNaN(end) ? undefined : end;
   } catch {
     return undefined;
   }

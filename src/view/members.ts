@@ -139,7 +139,7 @@ export function refuseSplitEtcd(observed: Observed): void {
 /** They are named in commands on other hosts. One that is left out would be missing where the quorum is counted. */
 function refuseStrange({ name: host }: Host, member: { id: string; name: string; url: string }): void {
   const known = /^[\da-f]{1,16}$/.test(member.id) && /^[\w.-]*$/.test(member.name) && /^https?:\/\/[\w.:[\]-]+$/.test(member.url);
-  if (known) return;
+  if (known && URL.canParse(member.url)) return;
   throw new SlipwayError(`${host} lists a member of etcd that cannot be one: ${JSON.stringify(member).slice(0, 200)}`, {
     code: 'MEMBERS_REFUSED',
     category: 'refused',

@@ -3,6 +3,7 @@ import { controlPlanes, KUBECTL } from '../components/topology.ts';
 import { domainComplaint } from '../config/syntax.ts';
 import type { HostState } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
+import { isVersion } from './version.ts';
 
 /** What a node has from the API alone. */
 export interface NodeSettings {
@@ -136,7 +137,7 @@ function nodeOf(name: string, all: (kind: string) => readonly string[]): Node {
     name,
     ready: ready === 'True' || ready === 'False' ? ready : 'Unknown',
     why: decoded(why),
-    version: /^v\d+\.\d+\.\d+[\w.+-]{0,40}$/.test(version) ? version : undefined,
+    version: /^v\d+\.\d+\.\d+[\w.+-]{0,40}$/.test(version) && isVersion(version) ? version : undefined,
     cordoned: all('cordoned').length > 0,
     cordonedByUs: all('upgraded').length > 0,
     troubles: all('trouble').map((trouble) => trouble.split(' ').map(decoded).join(': ')),

@@ -4,6 +4,7 @@ import { BIN, isControlPlane, isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { HostState } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
+import { isVersion } from './version.ts';
 
 /** The daemons whose version is Kubernetes' own. */
 const DAEMONS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubelet', 'kube-proxy'] as const;
@@ -60,7 +61,8 @@ const read = once(({ probes }: HostState): Running => {
     });
   const [endpoint] = lines.flatMap((line) => ENDPOINT.exec(line)?.[1] ?? []);
   const [apiAge] = lines.flatMap((line) => API_AGE.exec(line)?.[1] ?? []).map(Number);
-  return { versions: Object.fromEntries(found(VERSION)), flags: Object.fromEntries(found(FLAG)), endpoint, apiAge };
+  const versions = Object.fromEntries(found(VERSION).filter(([, version]) => isVersion(version)));
+  return { versions, flags: Object.fromEntries(found(FLAG)), endpoint, apiAge };
 });
 
 export function runningOn({ states }: Pick<Observed, 'states'>, host: string): Running {

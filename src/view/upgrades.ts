@@ -3,6 +3,7 @@ import { controlPlanes, etcdMembers } from '../components/topology.ts';
 import { VAR } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
 import { versionsOf } from './running.ts';
+import { isVersion } from './version.ts';
 
 /** Where a member of etcd keeps snapshots of before upgrades. */
 export const SNAPSHOTS = `${VAR}/before-upgrade`;
@@ -29,7 +30,7 @@ export const snapshots = ({ cluster, states }: Observed): Snapshot[] =>
   etcdMembers(cluster).flatMap(({ name: host }) =>
     (states[host]?.probes[UPGRADES_PROBE.name] ?? '').split('\n').flatMap((line) => {
       const [, from, to] = /^(\d+\.\d+\.\d+)-to-(\d+\.\d+\.\d+)\.db$/.exec(line) ?? [];
-      return from === undefined ? [] : [{ from, to: to!, host, path: `${SNAPSHOTS}/${line}` }];
+      return isVersion(from) && isVersion(to) ? [{ from, to, host, path: `${SNAPSHOTS}/${line}` }] : [];
     }),
   );
 

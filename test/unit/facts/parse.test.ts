@@ -392,3 +392,8 @@ test('what will be set at the next boot has its file and line', () => {
     cloudInit: false,
   });
 });
+
+test('a host that says `constructor` has said a word', () => {
+  const facts = parse({ values: 'arch constructor', files: '/sys/fs/selinux/enforce:constructor' });
+  expect(facts).toMatchObject({ arch: 'constructor', selinux: 'disabled' });
+});

@@ -1,7 +1,8 @@
+import { X509Certificate } from 'node:crypto';
 import { expect, test } from '@jest/globals';
 import { createAuthority } from '../../../src/pki/authorities.ts';
 import { needsRenewal } from '../../../src/verbs/certificates.ts';
-import { heldIn } from '../../../src/view/certificates.ts';
+import { endOf, heldIn } from '../../../src/view/certificates.ts';
 
 test('what hosts print of their certificates is read file by file, whatever is missing or broken among them', async () => {
   const { certificatePem, notAfter } = await createAuthority('etcd', { cluster: 'c', now: Date.UTC(2026, 11, 18) });
@@ -9,6 +10,15 @@ test('what hosts print of their certificates is read file by file, whatever is m
   const printed = `@/gone\n@/there\n${certificatePem}@/broken\n${broken}@/chain\n${certificatePem}${broken}`;
   const ends = ['/gone', '/there', '/broken', '/chain'].map((path) => heldIn(printed)({ name: 'any', certificatePath: path }).notAfter);
   expect(ends).toEqual([undefined, notAfter, undefined, notAfter]);
+});
+
+test('a certificate that ends at no time is none', async () => {
+  const { certificatePem } = await createAuthority('etcd', { cluster: 'c', now: Date.UTC(2026, 11, 18) });
+  const bytes = new X509Certificate(certificatePem).raw.toString('latin1').replaceAll(/\d{12}Z/g, '999999999999Z');
+  const text = Buffer.from(bytes, 'latin1')
+    .toString('base64')
+    .replaceAll(/.{64}(?!$)/g, '$&\n');
+  expect(endOf(`-----BEGIN CERTIFICATE-----\n${text}\n-----END CERTIFICATE-----\n`)).toBeUndefined();
 });
 
 test.each([
