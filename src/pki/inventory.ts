@@ -6,7 +6,7 @@ const sha256Hex = z.string().regex(/^[0-9a-f]{64}$/);
 const generation = z.int().min(1);
 const time = z.number();
 
-const other = { since: time, dropped: z.boolean().optional() };
+const other = { since: time, settled: time.optional(), dropped: z.boolean().optional() };
 const authority = z.object({
   generation,
   certificateSha256: sha256Hex,

@@ -36,6 +36,8 @@ const recordOf = ({ authorities, secrets }: Inventory, name: Rotatable): Rotatin
 
 export const stageOf = (inventory: Inventory, name: Rotatable): Stage => nextStage(recordOf(inventory, name));
 
+export const settledAt = (inventory: Inventory, name: Rotatable): number | undefined => recordOf(inventory, name).other?.settled;
+
 /** How many stages of rotations have changed something for hosts, of all authorities and keys together: it only grows, and is 0 before the first. */
 export function stagesTaken(inventory: Inventory): number {
   const ahead: Record<Stage, number> = { add: 0, use: 1, drop: -1, forget: 0 };
@@ -60,7 +62,7 @@ export function advanced<T extends { generation: number }>({ other, ...current }
     case 'add':
       return { ...record, other: { ...made!, since: now } };
     case 'use': {
-      const { since: _, ...next } = other!;
+      const { since: _, settled: __, ...next } = other!;
       return { ...(next as unknown as T), other: { ...record, since: now } };
     }
     case 'drop':

@@ -90,6 +90,8 @@ export interface State {
    * more is deleted.
    */
   advance(names: ReadonlySet<Rotatable>, documents: ReadonlyMap<string, () => Promise<string | Buffer>>): Promise<void>;
+  /** Notes that all hosts have come to the stage at which its rotation is. */
+  settle(name: Rotatable): Promise<void>;
   secretBytes(name: string): Promise<Buffer>;
   /** What is accepted of a secret that is being replaced, the one in use first. */
   secretsInUse(name: Rotatable): Promise<{ generation: number; bytes: Buffer }[]>;
@@ -504,6 +506,13 @@ export async function openState(directory: string, options: StateOptions): Promi
         signers.clear();
         for (const name of names) if (!isSecret(name)) offered.delete(name);
         await removeUnnamed(before);
+      }),
+    settle: (name) =>
+      inTurn(async () => {
+        await ready();
+        const part = isSecret(name) ? 'secrets' : 'authorities';
+        const known = isSecret(name) ? inventory.secrets[name]! : recordOf(name);
+        await replace({ ...inventory, [part]: { ...inventory[part], [name]: { ...known, other: { ...known.other, settled: now() } } } });
       }),
     useAuthority: (name, given) =>
       inTurn(async () => {

@@ -56,8 +56,8 @@ export interface SecretRecord {
 
 /** What signs or encrypts; while it is replaced with the one that will, or that did until then: see rotation.ts. */
 export type Rotating<T> = T & {
-  /** `since`: when it came to be the other one, in milliseconds since 1970. */
-  other?: T & { since: number; dropped?: boolean };
+  /** `since`: when it came to be the other one, in milliseconds since 1970. `settled`: when all hosts were seen to know that, where a rotation waits then. */
+  other?: T & { since: number; settled?: number; dropped?: boolean };
 };
 
 /** The certificates of an authority that are accepted, as one file. `before`: what it was. */

@@ -4,7 +4,7 @@ import { list } from '../base/words.ts';
 import { runPipeline, type Finish } from '../engine/pipeline.ts';
 import { OPERATOR } from '../engine/step.ts';
 import type { Context } from '../phases/context/context.ts';
-import { isInUse, isSecret, signsElsewhere, stageOf, type Rotatable } from '../pki/rotation.ts';
+import { isInUse, isSecret, settledAt, signsElsewhere, stageOf, type Rotatable } from '../pki/rotation.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying } from './planning.ts';
 import { conclude, renewCopies, type Confirm } from './run.ts';
@@ -75,18 +75,21 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
   // Pods that have read the former authority alone would not believe the new one: they need a moment in which both are accepted.
   const isUnvouched = (name: Rotatable): boolean =>
     name === 'kubernetes' && stage(name) === 'use' && signsElsewhere(state.inventory().authorities[name]);
-  const isHeld = (name: Rotatable): boolean => stage(name) === 'drop' && !endTokens && acceptedUntil(open, name) > Date.now();
+  const hasTokens = (name: Rotatable): boolean => name === 'service-account.key' && stage(name) === 'drop';
+  const isHeld = (name: Rotatable): boolean => hasTokens(name) && !endTokens && acceptedUntil(open) > Date.now();
 
   let finish = await run([]);
   let waitsFor: Rotated['waitsFor'];
   while (finish.kind !== 'declined') {
     const over = left.filter((name) => stage(name) === 'forget');
-    if (over.length > 0) {
-      await state.advance(new Set(over), new Map());
-      await renewCopies(open, context!);
-    }
-    if (agreed && left.some(isUnvouched)) waitsFor = 'pods';
-    left = left.filter((name) => !over.includes(name) && !isHeld(name) && !(agreed && isUnvouched(name)));
+    if (over.length > 0) await state.advance(new Set(over), new Map());
+    // A wait begins when the hosts have come to it, however long ago the state directory did.
+    const arrived = left.filter((name) => (hasTokens(name) || isUnvouched(name)) && settledAt(state.inventory(), name) === undefined);
+    for (const name of arrived) await state.settle(name);
+    if (over.length + arrived.length > 0) await renewCopies(open, context!);
+    const paused = arrived.filter(isUnvouched);
+    if (paused.length > 0) waitsFor = 'pods';
+    left = left.filter((name) => !over.includes(name) && !isHeld(name) && !paused.includes(name));
     if (left.length === 0) break;
     try {
       finish = await run(left);
@@ -98,19 +101,16 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
     }
     agreed = true;
   }
-  const held = acceptedUntil(open, 'service-account.key');
   return {
     finish: conclude(open, finish),
     waitsFor,
     refused: finish.kind === 'declined' || waitsFor ? [] : issuedTo,
-    acceptedUntil: among.includes('service-account.key') && stage('service-account.key') === 'drop' ? held : undefined,
+    acceptedUntil: among.some(hasTokens) ? acceptedUntil(open) : undefined,
   };
 }
 
-function acceptedUntil({ state }: OpenCluster, name: Rotatable): number {
-  const former = name === 'service-account.key' ? state.inventory().secrets[name]?.other : undefined;
-  return former === undefined ? 0 : former.since + TOKENS_REPLACED;
-}
+const acceptedUntil = ({ state }: OpenCluster): number =>
+  (settledAt(state.inventory(), 'service-account.key') ?? Date.now()) + TOKENS_REPLACED;
 
 /** Names in kubeconfigs that were made here, and are still good. */
 function credentials({ state }: OpenCluster): string[] {

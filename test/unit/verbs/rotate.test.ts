@@ -1,0 +1,100 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import * as engine from '../../../src/engine/pipeline.ts';
+import type { Context } from '../../../src/phases/context/context.ts';
+import { certificatesOf } from '../../../src/phases/issue-certificates.ts';
+import { createAuthority } from '../../../src/pki/authorities.ts';
+import { givenAuthority } from '../../../src/pki/given.ts';
+import { rotatedSecrets, stageOf, type Rotatable } from '../../../src/pki/rotation.ts';
+import { openState, type State } from '../../../src/pki/state.ts';
+import { authorities } from '../../../src/pki/types.ts';
+import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
+import type { RotateOptions } from '../../../src/verbs/rotate.ts';
+import type { VerbPipeline } from '../../../src/verbs/run.ts';
+import { contextOf } from '../phases/context.ts';
+
+const HOUR = 3_600_000;
+const fresh = contextOf();
+const host = fresh.cluster.hosts[0]!;
+let root: string;
+let state: State;
+/** What each run has taken further. */
+let runs: string[];
+/** So many runs succeed; the next one ends when the state directory has its stage, and no host. */
+let lasts: number;
+let later: number;
+
+/** All that a run does to the state directory, without hosts. */
+async function runPipeline(pipeline: VerbPipeline): Promise<unknown> {
+  const gathered = await pipeline.gather();
+  const rotating = [...gathered.context.rotating!];
+  runs.push(rotating.map((name) => `${stageOf(state.inventory(), name)} ${name}`).join(', '));
+  const makeShared = pipeline.operator(gathered).local['make-shared']!;
+  if (rotating.length > 0) await makeShared({ authorities: [], documents: [], rotating }, undefined as never);
+  if (lasts-- === 0) throw new Error('interrupted');
+  await pipeline.record?.(gathered);
+  return { kind: 'changed' };
+}
+jest.unstable_mockModule('../../../src/engine/pipeline.ts', () => ({ ...engine, runPipeline }));
+const { rotate } = await import('../../../src/verbs/rotate.ts');
+
+function rotated(options: Partial<RotateOptions>, cluster = fresh.cluster): ReturnType<typeof rotate> {
+  const gather = async (): Promise<{ context: Context }> => ({ context: { ...fresh, inventory: state.inventory(), now: Date.now() } });
+  const open = { cluster, state, gather, locate: () => ({}), emit: () => {} } as unknown as OpenCluster;
+  runs = [];
+  return rotate(open, { names: [], among: rotatedSecrets, confirm: async () => true, ...options });
+}
+
+async function interrupted(after: number, ...what: Parameters<typeof rotated>): Promise<void> {
+  lasts = after;
+  await expect(rotated(...what)).rejects.toThrow('interrupted');
+}
+
+/** An authority of this cluster comes to sign elsewhere. */
+async function withoutKey(name: 'kubernetes' | 'etcd'): Promise<void> {
+  const { certificatePem } = await createAuthority(name, { cluster: 'company', now: Date.now() });
+  await state.useAuthority(name, await givenAuthority(name, { certificate: certificatePem }, Date.now()));
+  for (let stage = 0; stage < 4; stage++) await state.advance(new Set([name]), new Map());
+}
+
+const generationOf = (name: Rotatable): number => state.inventory().secrets[name]!.generation;
+
+beforeEach(async () => {
+  const now = Date.now();
+  [later, lasts] = [0, Infinity];
+  jest.spyOn(Date, 'now').mockImplementation(() => now + later);
+  root = await mkdtemp(join(tmpdir(), 'slipway-rotate-'));
+  state = await openState(join(root, 'state'), { cluster: 'c' });
+  for (const name of authorities) await state.createAuthority(name);
+  for (const name of rotatedSecrets) await state.createSecret(name);
+  for (const spec of certificatesOf(fresh, host)) await state.issue(host.name, spec);
+});
+afterEach(async () => {
+  jest.restoreAllMocks();
+  await state.close();
+  await rm(root, { recursive: true });
+});
+
+describe('a rotation that was interrupted', () => {
+  test('gives pods their time for new tokens from when the API servers have switched', async () => {
+    await interrupted(2, { names: ['service-account.key'] });
+    later = 72 * HOUR;
+    const until = Date.now() + 25 * HOUR;
+    expect(await rotated({})).toMatchObject({ acceptedUntil: until });
+    later += 24 * HOUR;
+    expect(await rotated({})).toMatchObject({ acceptedUntil: until });
+    later += 2 * HOUR;
+    expect(await rotated({})).toMatchObject({ acceptedUntil: undefined });
+    expect([runs, generationOf('service-account.key')]).toEqual([['', 'drop service-account.key'], 2]);
+  });
+
+  test('still waits, once, for pods that would not believe the new authority', async () => {
+    await withoutKey('kubernetes');
+    const options = { names: ['kubernetes'], among: authorities } as const;
+    await interrupted(1, options);
+    expect([(await rotated(options)).waitsFor, runs]).toEqual(['pods', ['']]);
+    expect([(await rotated(options)).waitsFor, runs]).toEqual([undefined, ['', 'use kubernetes', 'drop kubernetes']]);
+  });
+});
