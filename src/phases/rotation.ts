@@ -5,7 +5,7 @@ import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { controlPlanes, KUBECTL } from '../components/topology.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired } from '../engine/step.ts';
-import { ENCRYPTED_BY, encryptionKeyName, type Rotatable } from '../pki/rotation.ts';
+import { ENCRYPTED_BY, encryptionKeyName, stageOf, type Rotatable } from '../pki/rotation.ts';
 import type { Authority } from '../pki/types.ts';
 import type { Context } from './context/context.ts';
 import { goesOn } from './issue-certificates.ts';
@@ -21,9 +21,10 @@ export const rotation: Phase<Context> = {
     const observer = observerOf(context);
     if (observer === undefined) return [];
     const drops = (name: Rotatable): boolean => goesOn(context, [name], ['drop']);
-    const { authorities, secrets } = context.inventory;
+    // Also where the run that dropped it did not come to its end.
+    const isDropped = (name: Rotatable): boolean => drops(name) || stageOf(context.inventory, name) === 'forget';
     const steps: Desired[] = [];
-    const former = secrets['encryption-key']?.other;
+    const former = context.inventory.secrets['encryption-key']?.other;
     if (former && drops('encryption-key'))
       steps.push({
         id: rewrittenStep,
@@ -33,7 +34,7 @@ export const rotation: Phase<Context> = {
         lane: 'api',
       });
     const served = controlPlanes(context.cluster).map((host) => servesStep(host, kubeApiserver));
-    if (drops('service-account.key'))
+    if (isDropped('service-account.key'))
       steps.push({
         id: stepId(observer.name, 'rotation', 'tokens'),
         host: observer.name,
@@ -42,7 +43,6 @@ export const rotation: Phase<Context> = {
         lane: 'api',
         after: served,
       });
-    const isDropped = (name: Authority): boolean => authorities[name]?.other?.dropped === true || drops(name);
     if (TOLD.some(isDropped))
       steps.push({
         id: stepId(observer.name, 'rotation', 'told'),

@@ -123,3 +123,11 @@ test('kubelets drop what they have renewed once their authority was replaced, an
     );
   expect([unit(0), unit(1), unit(2)].map((text) => text.includes('rm -f /var/lib/kubelet/pki/'))).toEqual([false, false, true]);
 });
+
+test('cluster services start anew also when the run that dropped the key of their tokens was interrupted', () => {
+  const restarts = (stages: number): boolean => {
+    const context: Context = { ...whole, inventory: after(stages, ['service-account.key']), rotating: new Set() };
+    return makePlan(rotate, context, context.states).steps.some(({ id }) => id === 'cp-1/rotation/tokens');
+  };
+  expect([2, 3, 4].map(restarts)).toEqual([false, true, false]);
+});
