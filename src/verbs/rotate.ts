@@ -13,7 +13,7 @@ export interface RotateOptions {
   /** None: what an earlier run has begun, or else all of `among`. */
   names: readonly Rotatable[];
   among: readonly Rotatable[];
-  /** Tokens that the former service-account key has signed may end before pods have new ones. */
+  /** Tokens that the former service-account key has signed may end before pods have new ones. No key of before is left then, whatever was begun. */
   endTokens?: boolean;
   confirm: Confirm;
 }
@@ -22,6 +22,8 @@ export interface Rotated {
   finish: Finish;
   /** What somebody must do before it can go on: have certificates signed elsewhere, or restart pods. */
   waitsFor: 'signatures' | 'pods' | undefined;
+  /** Of which nothing new was made: an earlier run had done that. */
+  resumed: readonly Rotatable[];
   /** Whose kubeconfigs the cluster does not accept any more. */
   refused: readonly string[];
   /** Until when the former service-account key is accepted at least, in milliseconds since 1970; undefined: it is not. */
@@ -51,7 +53,10 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
   const begun = among.filter((name) => stage(name) !== 'add');
   // Whoever has chosen an authority has chosen when another one takes its place, too.
   const own = among.filter((name) => isSecret(name) || state.inventory().authorities[name]?.ca === undefined);
-  let left = names.length > 0 ? names : begun.length > 0 ? begun : own;
+  let left = names.length > 0 ? names : begun.length > 0 && !endTokens ? begun : own;
+  const earlier = left.filter((name) => begun.includes(name));
+  // What an earlier rotation has made may be what has leaked.
+  const again = new Set(endTokens ? earlier : []);
   const issuedTo = left.includes('kubernetes') ? credentials(open) : [];
   if (issuedTo.length > 0)
     emit({
@@ -89,7 +94,8 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
     if (over.length + arrived.length > 0) await renewCopies(open, context!);
     const paused = arrived.filter(isUnvouched);
     if (paused.length > 0) waitsFor = 'pods';
-    left = left.filter((name) => !over.includes(name) && !isHeld(name) && !paused.includes(name));
+    const done = over.filter((name) => !again.delete(name));
+    left = left.filter((name) => !done.includes(name) && !isHeld(name) && !paused.includes(name));
     if (left.length === 0) break;
     try {
       finish = await run(left);
@@ -104,6 +110,7 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
   return {
     finish: conclude(open, finish),
     waitsFor,
+    resumed: endTokens ? [] : earlier,
     refused: finish.kind === 'declined' || waitsFor ? [] : issuedTo,
     acceptedUntil: among.some(hasTokens) ? acceptedUntil(open) : undefined,
   };

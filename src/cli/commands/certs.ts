@@ -185,7 +185,7 @@ function rotating(verb: string, among: readonly Rotatable[]): Handler {
     if (unknown.length > 0) throw unknownNames(unknown, { verb, among });
     return withSession(verb, { options, io }, async (session) => {
       const confirm = confirmPlan(session, { options, io });
-      const { finish, waitsFor, refused, acceptedUntil } = await rotate(session, {
+      const { finish, waitsFor, resumed, refused, acceptedUntil } = await rotate(session, {
         names,
         among,
         endTokens: given['now'] === true,
@@ -194,6 +194,9 @@ function rotating(verb: string, among: readonly Rotatable[]): Handler {
       return ending(session, { finish, options, io }, (took) =>
         [
           waitsFor ? firstOf(waitsFor, took) : `Rotated in ${took}.`,
+          ...(resumed.length > 0
+            ? [`This went on with an earlier rotation, and made no other new ${list(resumed.map(rotatableName))}.`]
+            : []),
           ...newKubeconfigs(refused),
           ...(acceptedUntil === undefined
             ? []

@@ -98,3 +98,21 @@ describe('a rotation that was interrupted', () => {
     expect([(await rotated(options)).waitsFor, runs]).toEqual([undefined, ['', 'use kubernetes', 'drop kubernetes']]);
   });
 });
+
+describe('after a rotation whose former key was never dropped', () => {
+  beforeEach(async () => {
+    await rotated({});
+    later = 2000 * HOUR;
+  });
+
+  test('the same command drops it, and says that it has made nothing', async () => {
+    expect(await rotated({})).toMatchObject({ resumed: ['service-account.key'] });
+    expect(rotatedSecrets.map(generationOf)).toEqual([2, 2]);
+  });
+
+  test('--now leaves no key that was in use', async () => {
+    expect(await rotated({ endTokens: true })).toMatchObject({ resumed: [], acceptedUntil: undefined });
+    expect(rotatedSecrets.map(generationOf)).toEqual([3, 3]);
+    expect(rotatedSecrets.map((name) => stageOf(state.inventory(), name))).toEqual(['add', 'add']);
+  });
+});
