@@ -1,13 +1,14 @@
 import { rotate as playbook } from '../../playbooks/rotate.ts';
 import { isSlipwayError, SlipwayError } from '../base/errors.ts';
 import { list } from '../base/words.ts';
+import type { LocalHandler } from '../engine/materials.ts';
 import { runPipeline, type Finish } from '../engine/pipeline.ts';
 import { OPERATOR } from '../engine/step.ts';
 import type { Context } from '../phases/context/context.ts';
 import { isInUse, isSecret, settledAt, signsElsewhere, stageOf, type Rotatable } from '../pki/rotation.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying } from './planning.ts';
-import { conclude, renewCopies, type Confirm } from './run.ts';
+import { conclude, renewCopies, type Confirm, type VerbPipeline } from './run.ts';
 
 export interface RotateOptions {
   /** None: what an earlier run has begun, or else all of `among`. */
@@ -66,17 +67,15 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
 
   let agreed = false;
   let context: Context | undefined;
-  const run = (rotating: readonly Rotatable[]): Promise<Finish> =>
-    runPipeline({
-      ...applying(open, {
-        playbook,
-        rotating: new Set(rotating),
-        // Who has agreed to the first stage has agreed to all.
-        confirm: async (proposal) => agreed || (await confirm(proposal)),
-      }),
-      // A scheduled backup has a new key with it before anything is encrypted with that.
-      record: (gathered) => renewCopies(open, (context = gathered.context)),
+  const run = (rotating: readonly Rotatable[]): Promise<Finish> => {
+    const pipeline = applying(open, {
+      playbook,
+      rotating: new Set(rotating),
+      // Who has agreed to the first stage has agreed to all.
+      confirm: async (proposal) => agreed || (await confirm(proposal)),
     });
+    return runPipeline({ ...copyingFirst(open, pipeline), record: (gathered) => renewCopies(open, (context = gathered.context)) });
+  };
   // Pods that have read the former authority alone would not believe the new one: they need a moment in which both are accepted.
   const isUnvouched = (name: Rotatable): boolean =>
     name === 'kubernetes' && stage(name) === 'use' && signsElsewhere(state.inventory().authorities[name]);
@@ -115,6 +114,19 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
     acceptedUntil: among.some(hasTokens) ? acceptedUntil(open) : undefined,
   };
 }
+
+/** Hosts refuse a state directory that is behind them, and this machine may be gone after the run: their copy has a stage before they do. */
+const copyingFirst = (open: OpenCluster, pipeline: VerbPipeline): VerbPipeline => ({
+  ...pipeline,
+  operator: (gathered) => {
+    const { materials, local } = pipeline.operator(gathered);
+    const makeShared: LocalHandler = async (...given) => {
+      await local['make-shared']!(...given);
+      await renewCopies(open, gathered.context);
+    };
+    return { materials, local: { ...local, 'make-shared': makeShared } };
+  },
+});
 
 const acceptedUntil = ({ state }: OpenCluster): number =>
   (settledAt(state.inventory(), 'service-account.key') ?? Date.now()) + TOKENS_REPLACED;

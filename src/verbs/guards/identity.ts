@@ -86,7 +86,7 @@ const outdated = (hosts: readonly string[], { directory }: IdentityOptions): Sli
     code: 'CLUSTER_STATE_OUTDATED',
     category: 'refused',
     where: { ...where(hosts), file: directory },
-    hint: 'they were rotated with another copy of the state directory, and the old ones would make Secrets unreadable: bring that copy here, by slipway state pull where one was left on the hosts',
+    hint: 'they were rotated with another copy of the state directory, and the old ones would make Secrets unreadable: bring that copy here, by slipway state push where it is and slipway state pull here. If it is lost, slipway restore FILE takes the cluster back to a backup and its keys',
   });
 
 interface Lacking {

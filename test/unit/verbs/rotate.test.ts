@@ -38,6 +38,12 @@ async function runPipeline(pipeline: VerbPipeline): Promise<unknown> {
   return { kind: 'changed' };
 }
 jest.unstable_mockModule('../../../src/engine/pipeline.ts', () => ({ ...engine, runPipeline }));
+/** The next stage, as each copy on the hosts had it. */
+const copied: string[] = [];
+jest.unstable_mockModule('../../../src/verbs/state-copies.ts', () => ({
+  keepers: () => [],
+  copyState: async () => void copied.push(stageOf(state.inventory(), 'encryption-key')),
+}));
 const { rotate } = await import('../../../src/verbs/rotate.ts');
 
 function rotated(options: Partial<RotateOptions>, cluster = fresh.cluster): ReturnType<typeof rotate> {
@@ -88,6 +94,12 @@ describe('a rotation that was interrupted', () => {
     later += 2 * HOUR;
     expect(await rotated({})).toMatchObject({ acceptedUntil: undefined });
     expect([runs, generationOf('service-account.key')]).toEqual([['', 'drop service-account.key'], 2]);
+  });
+
+  test('has left its new key in the copy on the hosts', async () => {
+    const { cluster } = contextOf('  backup: { recipients: [age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj] }');
+    await interrupted(1, {}, cluster);
+    expect(copied).toEqual(['add', 'use']);
   });
 
   test('still waits, once, for pods that would not believe the new authority', async () => {
