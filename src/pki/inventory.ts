@@ -15,7 +15,7 @@ const authority = z.object({
   ca: z.object({ name: z.string(), sha256: sha256Hex }).optional(),
   notAfter: time,
 });
-const secret = z.object({ generation, sha256: sha256Hex });
+const secret = z.object({ generation, sha256: sha256Hex, oldestSince: time.optional() });
 
 const document = z.object({
   version: z.literal(1),

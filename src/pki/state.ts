@@ -413,7 +413,8 @@ export async function openState(directory: string, options: StateOptions): Promi
   async function advanceSecret(name: SecretName): Promise<void> {
     const known = inventory.secrets[name]!;
     const made = nextStage(known) === 'add' ? await newSecret(name, known.generation + 1, makers[name]) : undefined;
-    inventory = { ...inventory, secrets: { ...inventory.secrets, [name]: advanced<SecretRecord>(known, now(), made) } };
+    const next = { ...advanced<SecretRecord>(known, now(), made), ...(nextStage(known) === 'drop' && { oldestSince: now() }) };
+    inventory = { ...inventory, secrets: { ...inventory.secrets, [name]: next } };
   }
 
   async function remake(name: string, make: () => Made): Promise<void> {

@@ -52,6 +52,8 @@ export interface AuthorityRecord {
 export interface SecretRecord {
   generation: number;
   sha256: string;
+  /** When the one before it was dropped, in milliseconds since 1970. */
+  oldestSince?: number;
 }
 
 /** What signs or encrypts; while it is replaced with the one that will, or that did until then: see rotation.ts. */

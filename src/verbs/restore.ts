@@ -128,7 +128,7 @@ export async function snapshotBeforeUpgrade(open: OpenCluster): Promise<Snapshot
       where: { host: found.host },
       hint: 'look at the file and its disk there; slipway restore FILE takes a backup',
     });
-  await refuseDroppedKey(open, found);
+  await refuseDroppedKey(open, { ...found, taken: taken! });
   const read = (): AsyncIterable<Uint8Array> => {
     const stream = new PassThrough();
     runner.run(sh`cat ${found.path}`, { stdout: stream, silentMs: SILENCE }).then(
@@ -140,13 +140,20 @@ export async function snapshotBeforeUpgrade(open: OpenCluster): Promise<Snapshot
   return { size: Number(size), sha256: sha256!, taken: taken!, withKeys: false, read };
 }
 
-/** Unlike a backup, a snapshot brings no keys along. Throws RESTORE_KEY_DROPPED (refused) where nothing in it was encrypted with the oldest key that is left. */
-async function refuseDroppedKey({ state, runner }: OpenCluster, { host, path }: { host: string; path: string }): Promise<void> {
+/**
+ * Unlike a backup, a snapshot brings no keys along. Throws RESTORE_KEY_DROPPED (refused) where a key was dropped since it was taken, or nothing in it was
+ * encrypted with the oldest key that is left. That an older key is named in it says nothing: etcd's file keeps what was written over.
+ */
+export async function refuseDroppedKey(
+  { state, runner }: OpenCluster,
+  { host, path, taken }: { host: string; path: string; taken: string },
+): Promise<void> {
   const keys = state.inventory().secrets['encryption-key'];
   if (keys === undefined) return;
-  const mark = `${ENCRYPTED_BY}${encryptionKeyName(accepted(keys)[0]!.generation)}:`;
+  const { generation, oldestSince = 0 } = accepted(keys)[0]!;
+  const mark = `${ENCRYPTED_BY}${encryptionKeyName(generation)}:`;
   const { code } = await (await runner(host)).run(sh`grep -qF ${mark} ${path}`, { silentMs: SILENCE });
-  if (code === 0) return;
+  if (code === 0 && Date.parse(taken) >= oldestSince) return;
   throw new SlipwayError(`the Secrets in ${path} are encrypted with a key that slipway secrets rotate has dropped since`, {
     code: 'RESTORE_KEY_DROPPED',
     category: 'refused',

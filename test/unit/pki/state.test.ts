@@ -345,7 +345,11 @@ describe('a rotation', () => {
       return (await now.secretsInUse('encryption-key')).map(({ generation }) => generation);
     };
     expect([await advance(), await advance(), await advance(), await advance()]).toEqual([[1, 2], [2, 1], [2], [2]]);
-    expect(now.inventory().secrets['encryption-key']).toEqual({ generation: 2, sha256: sha256(await now.secretBytes('encryption-key')) });
+    expect(now.inventory().secrets['encryption-key']).toEqual({
+      generation: 2,
+      oldestSince: expect.any(Number),
+      sha256: sha256(await now.secretBytes('encryption-key')),
+    });
   });
 
   test('that cannot be written changes nothing', async () => {

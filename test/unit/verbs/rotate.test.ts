@@ -45,6 +45,7 @@ jest.unstable_mockModule('../../../src/verbs/state-copies.ts', () => ({
   copyState: async () => void copied.push(stageOf(state.inventory(), 'encryption-key')),
 }));
 const { rotate } = await import('../../../src/verbs/rotate.ts');
+const { refuseDroppedKey } = await import('../../../src/verbs/restore.ts');
 
 function rotated(options: Partial<RotateOptions>, cluster = fresh.cluster): ReturnType<typeof rotate> {
   const gather = async (): Promise<{ context: Context }> => ({ context: { ...fresh, inventory: state.inventory(), now: Date.now() } });
@@ -127,4 +128,24 @@ describe('after a rotation whose former key was never dropped', () => {
     expect(rotatedSecrets.map(generationOf)).toEqual([3, 3]);
     expect(rotatedSecrets.map((name) => stageOf(state.inventory(), name))).toEqual(['add', 'add']);
   });
+});
+
+test('a snapshot from the middle of a rotation is refused once the former key is dropped, though it names the new one', async () => {
+  const open = { state, runner: async () => ({ run: async () => ({ code: 0 }) }) } as unknown as OpenCluster;
+  const snapshot = (): Parameters<typeof refuseDroppedKey>[1] => ({
+    host: 'cp-1',
+    path: '/s.db',
+    taken: new Date(Date.now()).toISOString(),
+  });
+  const options = { names: ['encryption-key'] } as const;
+  await interrupted(2, options);
+  const middle = snapshot();
+  await refuseDroppedKey(open, middle);
+  later += HOUR;
+  await rotated(options);
+  const afterwards = snapshot();
+  later += HOUR;
+  await interrupted(2, options);
+  await expect(refuseDroppedKey(open, middle)).rejects.toMatchObject({ code: 'RESTORE_KEY_DROPPED' });
+  await refuseDroppedKey(open, afterwards);
 });
