@@ -5,7 +5,8 @@ import { controlPlanes, isControlPlane } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { wantedDigest } from '../engine/plan.ts';
-import type { Desired, StepId } from '../engine/step.ts';
+import { OPERATOR, type Desired, type StepId } from '../engine/step.ts';
+import type { CertificateSpec } from '../pki/types.ts';
 import { registeredNodes } from '../view/nodes.ts';
 import { appliedObjects } from '../view/objects.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
@@ -90,12 +91,21 @@ function application(context: Context, { host, component, declaration }: OnHost)
 function sourcesOf(context: Context, host: Host, sources: NonNullable<ManifestSpec['filledFrom']>): string {
   return sources
     .map((source) => {
-      if (typeof source === 'object') return `certificate ${certificateState(context, host, source).generation}`;
+      if (typeof source === 'object')
+        return `certificate ${certificateState(context, host, source).generation}${whose(context, host, source)}`;
       const [kind, name] = source.split(':') as [string, string];
       const { generation } = referenceState(context, source);
       return kind === 'document' ? `${name.replace('-', ' ')}${generation === 1 ? '' : ` ${generation}`}` : `${kind} ${generation}`;
     })
     .join(', ');
+}
+
+/** Each host counts its certificates from one. While no other has had this one, the number says enough, and is what clusters have recorded. */
+function whose({ inventory }: Context, host: Host, { name }: CertificateSpec): string {
+  const hasMoved = Object.keys(inventory.certificates).some(
+    (key) => key.endsWith(`/${name}`) && key !== `${host.name}/${name}` && !key.startsWith(`${OPERATOR}/`),
+  );
+  return hasMoved ? ` of ${host.name}` : '';
 }
 
 /** What the cluster file wants no more, where a control plane that was read knows that it was applied. */

@@ -205,6 +205,16 @@ describe('metrics-server', () => {
     expect([declared('cp-1').includes('metrics-server'), declared('w-1').includes('metrics-server')]).toEqual([true, false]);
   });
 
+  test('gets the certificate of another control plane when the one that had it is gone', () => {
+    const context = contextOf(ON);
+    const recorded = (certificates: object): string => {
+      const inventory = { ...context.inventory, certificates } as Context['inventory'];
+      const given = makePlan(only(addons), { ...context, inventory }, {}).steps.find(({ id }) => id.endsWith('/metrics-server-tls'))!;
+      return (given.action as ScriptAction).done!.lines[0]!;
+    };
+    expect(recorded({ 'cp-0/metrics-server': { generation: 1 } })).not.toBe(recorded({}));
+  });
+
   test('may ask every kubelet from every node', () => {
     const from = (spec: string): string[] => {
       const context = contextOf(spec);
