@@ -1,12 +1,19 @@
 import { sh } from '../base/quote.ts';
 import { serverComponents } from '../components/index.ts';
+import { kubeControllerManager } from '../components/kube-controller-manager.ts';
+import { kubelet } from '../components/kubelet.ts';
+import { controlPlanes } from '../components/topology.ts';
+import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import type { Desired } from '../engine/step.ts';
+import { isOfAnotherSigner } from '../view/kubelet-identity.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { FORGET_IDENTITY } from './foreign/units.ts';
-import { endedUnits } from './issue-certificates.ts';
+import { certificatesOf, certificateState, endedUnits } from './issue-certificates.ts';
 import { observerOf } from './nodes.ts';
-import { apiStep, revivedStep } from './steps/step-ids.ts';
+import { restartedInTurn } from './rollout/batches.ts';
+import { isLoaded } from './rollout/turn.ts';
+import { apiStep, revivedStep, servesStep } from './steps/step-ids.ts';
 
 export const reviveServers: Phase<Context> = {
   id: 'revive-servers',
@@ -23,6 +30,7 @@ export const reviveNodes: Phase<Context> = {
 };
 
 const SERVERS = serverComponents.map(({ name }) => `${name}.service`);
+const KUBELET = 'kubelet.service';
 
 /**
  * In which states it gets on by itself: it is started again and again, or reads its certificates whenever somebody connects. Everything else waits for these
@@ -40,28 +48,44 @@ const GETS_ON: Readonly<Record<string, readonly string[]>> = {
 function revived(context: Context, part: 'servers' | 'node'): Desired[] {
   const observer = observerOf(context);
   return plannedHosts(context).flatMap((host): Desired[] => {
-    const units = (endedUnits(context).get(host.name) ?? []).filter(
+    const ended = (endedUnits(context).get(host.name) ?? []).filter(
       (unit) =>
         SERVERS.includes(unit) === (part === 'servers') && GETS_ON[unit]?.includes(stateOf(context, host).units[unit]!.active) !== true,
     );
+    const isStale = part === 'node' && !ended.includes(KUBELET) && hasFormerIdentity(context, host);
+    const units = isStale ? [...ended, KUBELET] : ended;
     if (units.length === 0) return [];
+    // Or it would be given one of the former authority again.
+    const signers = isStale ? controlPlanes(context.cluster).map((server) => servesStep(server, kubeControllerManager)) : [];
     return [
       {
         id: revivedStep(host, part),
         host: host.name,
-        summary: `restart what had certificates that have ended: ${units.join(', ')}`,
+        summary: `restart what had certificates ${isStale ? 'of a former authority' : 'that have ended'}: ${units.join(', ')}`,
         drift: true,
         action: {
           kind: 'script',
           // Stopped first: what is only about to be restarted counts as active still.
           script: [
             sh`systemctl stop ${units}`,
-            ...(units.includes('kubelet.service') ? [FORGET_IDENTITY] : []),
+            ...(units.includes(KUBELET) ? [FORGET_IDENTITY] : []),
             sh`systemctl start --no-block ${units}`,
           ].join('\n'),
         },
-        after: part === 'node' && observer ? [apiStep(observer)] : [],
+        after: part === 'node' && observer ? [apiStep(observer), ...signers] : [],
       },
     ];
   });
+}
+
+/**
+ * A kubelet that started in the middle of a rotation has renewed its certificate at a controller manager that still had the former authority. One that is
+ * yet to be given a certificate of the new authority drops its own then, in its turn.
+ */
+function hasFormerIdentity(context: Context, host: Host): boolean {
+  const { kubeletSigner } = context;
+  if (kubeletSigner === undefined || !isLoaded(context, host, KUBELET) || !isOfAnotherSigner(stateOf(context, host), kubeletSigner))
+    return false;
+  const given = certificatesOf(context, host).find(({ authority }) => authority === 'kubelet-client');
+  return given !== undefined && (certificateState(context, host, given).current || !restartedInTurn(context, host).includes(kubelet));
 }

@@ -30,10 +30,14 @@ export function heldIn(printed: string): (certificate: Placed) => Held {
 
 /** When the first certificate in a text ends, in milliseconds since 1970; undefined: there is none. */
 export function endOf(text = ''): number | undefined {
+  const end = Date.parse(firstIn(text)?.validTo ?? '');
+  return Number.isNaN(end) ? undefined : end;
+}
+
+export function firstIn(text = ''): X509Certificate | undefined {
   const begin = text.indexOf('-----BEGIN');
   try {
-    const end = begin === -1 ? NaN : Date.parse(new X509Certificate(text.slice(begin)).validTo);
-    return Number.isNaN(end) ? undefined : end;
+    return begin === -1 ? undefined : new X509Certificate(text.slice(begin));
   } catch {
     return undefined;
   }

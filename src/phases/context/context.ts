@@ -54,6 +54,8 @@ export interface Context {
   inventory: Inventory;
   /** Which nodes the hosts without a name in the file were in earlier runs, by their addresses in it. */
   nodeNames?: Readonly<Record<string, string>> | undefined;
+  /** The certificate of the `kubelet-client` authority that signs, as PEM, where there was another one before it. */
+  kubeletSigner?: string | undefined;
   /** The id that the state directory keeps; see identity.ts. */
   clusterId?: string | undefined;
   /** Milliseconds since 1970. */

@@ -133,6 +133,7 @@ export async function gather(options: GatherOptions): Promise<Gathered<Context>>
     ...(options.packages ? { packages: options.packages } : {}),
     inventory: state.inventory(),
     nodeNames: options.nodeNames,
+    kubeletSigner: await kubeletSigner(state),
     clusterId: await clusterId(state),
     now,
     render,
@@ -343,6 +344,11 @@ const inspectRequest: InspectRequest = {
 /** The id that the state directory keeps; undefined: it was never installed from, or by a Slipway without ids. */
 export async function clusterId(state: State): Promise<string | undefined> {
   return state.inventory().secrets['cluster-id'] && (await state.secretBytes('cluster-id')).toString().trim();
+}
+
+async function kubeletSigner(state: State): Promise<string | undefined> {
+  const { generation = 1 } = state.inventory().authorities['kubelet-client'] ?? {};
+  return generation === 1 ? undefined : state.signingCertificate('kubelet-client');
 }
 
 async function knownArtefacts(found: Versions, facts: Readonly<Record<string, Facts>>, store: Store): Promise<LockedArtefact[]> {

@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { repair } from '../../../playbooks/repair.ts';
 import { rotate } from '../../../playbooks/rotate.ts';
 import { kubelet } from '../../../src/components/kubelet.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
@@ -6,9 +7,13 @@ import type { Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { STAGES_PROBE } from '../../../src/phases/context/identity.ts';
 import { foreignUnits } from '../../../src/phases/foreign/units.ts';
+import { certificatesOf } from '../../../src/phases/issue-certificates.ts';
 import { installOn } from '../../../src/phases/steps/install.ts';
 import { identityProblem } from '../../../src/verbs/guards/identity.ts';
+import { IDENTITY_PROBE } from '../../../src/view/kubelet-identity.ts';
+import { createAuthority } from '../../../src/pki/authorities.ts';
 import { advanced, stagesTaken, type Rotatable } from '../../../src/pki/rotation.ts';
+import { specDigest } from '../../../src/pki/status.ts';
 import { authorities, type AuthorityRecord, type Inventory, type SecretRecord } from '../../../src/pki/types.ts';
 import { contextOf, stuck } from './context.ts';
 import { digest, installed } from './installed.ts';
@@ -130,4 +135,31 @@ test('cluster services start anew also when the run that dropped the key of thei
     return makePlan(rotate, context, context.states).steps.some(({ id }) => id === 'cp-1/rotation/tokens');
   };
   expect([2, 3, 4].map(restarts)).toEqual([false, true, false]);
+});
+
+test('a kubelet that has renewed its certificate at the former authority gets another one, when controller managers have the new one', async () => {
+  const made = async (): Promise<string> => (await createAuthority('kubelet-client', { cluster: 'c', now: whole.now })).certificatePem;
+  const [former, kubeletSigner] = [await made(), await made()];
+  const having = (certificate: string, from: Context): Context => {
+    const state = from.states['w-2']!;
+    const probes = { ...state.probes, [IDENTITY_PROBE.name]: certificate };
+    return { ...from, kubeletSigner, states: { ...from.states, 'w-2': { ...state, probes } } };
+  };
+  const stepsFor = (context: Context, playbook = rotate): readonly Step[] => makePlan(playbook, context, context.states).steps;
+  const revived = (steps: readonly Step[]): Step[] => steps.filter(({ phase }) => phase === 'revive-nodes');
+
+  expect(revived(stepsFor(having(kubeletSigner, whole), repair))).toEqual([]);
+  expect(revived(stepsFor(having(former, whole), repair))).toMatchObject([
+    { host: 'w-2', action: { script: expect.stringContaining('rm -f /var/lib/kubelet/pki/kubelet-client-*.pem') } },
+  ]);
+  // It has not had its turn yet.
+  const resumed = { ...whole, inventory: after(2, ['kubelet-client']) };
+  expect(revived(stepsFor(having(former, resumed)))).toEqual([]);
+  // It has joined meanwhile.
+  const spec = certificatesOf(whole, whole.cluster.hosts.at(-1)!).find(({ name }) => name === 'kubelet')!;
+  const { certificates } = resumed.inventory;
+  const joined = { ...certificates, 'w-2/kubelet': { ...certificates['w-2/kubelet']!, spec: specDigest(spec, 2) } };
+  const steps = stepsFor(having(former, { ...resumed, inventory: { ...resumed.inventory, certificates: joined } }));
+  expect(revived(steps)[0]!.needs).toContain('w-1/kube-controller-manager/serves');
+  expect(stuck(steps)).toEqual([]);
 });
