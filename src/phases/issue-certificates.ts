@@ -1,7 +1,7 @@
 import { sha256Of } from '../base/digest.ts';
 import { groupBy } from '../base/group.ts';
 import { list } from '../base/words.ts';
-import { declarations } from '../components/declare.ts';
+import { declarations, type Declared } from '../components/declare.ts';
 import type { Reference } from '../components/component.ts';
 import { isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -106,21 +106,39 @@ export function certificatesOf(context: Context, host: Host): CertificateSpec[] 
   return declarations(context, host).flatMap(({ declaration }) => declaration.certificates ?? []);
 }
 
-/** Units that are there with certificates that have ended: nobody believes them, whether or not they run. By host name. */
+/** Whether this plan of a rotation brings hosts the successor of an authority that had ended: they have had no stage in which to accept it first. */
+export function replacesEnded(context: Context, name: Authority): boolean {
+  const { rotating, inventory, now } = context;
+  const authority = inventory.authorities[name];
+  if (rotating === undefined || authority?.other === undefined) return false;
+  if (rotating.has(name)) return goesOn(context, [name], ['use']) && authority.notAfter <= now;
+  return stageOf(inventory, name) === 'drop' && authority.other.notAfter <= authority.other.since;
+}
+
+/** Those that a daemon has certificates of, or believes. */
+function authoritiesOf({ certificates = [], files = [], unit }: Declared['declaration']): string[] {
+  const refs = [...files.flatMap(({ from }) => ('ref' in from ? [from.ref] : [])), ...(unit?.reads ?? [])];
+  return [...certificates.map(({ authority }) => authority), ...refs.flatMap((ref) => changesOf(ref)[0])];
+}
+
+/** Units that are there with certificates or authorities that have ended: nobody believes them, whether or not they run. By host name. */
 export const endedUnits = oncePerContext((context): ReadonlyMap<string, readonly string[]> => {
   const { cluster, facts, inventory, now } = context;
   const ended = new Set(Object.entries(inventory.certificates).flatMap(([key, { notAfter }]) => (notAfter <= now ? [key] : [])));
+  const replaced: readonly string[] = all.filter((name) => replacesEnded(context, name));
   return new Map(
     cluster.hosts.flatMap((host) => {
       const state = stateOf(context, host);
       const identity = identityEnds(state);
-      if (facts[host.name] === undefined || (ended.size === 0 && (identity ?? Infinity) > now)) return [];
+      if (facts[host.name] === undefined || (ended.size + replaced.length === 0 && (identity ?? Infinity) > now)) return [];
       // What the kubelet has renewed by itself takes the place of what it was given.
       const hasEnded = ({ name }: CertificateSpec): boolean =>
         name === 'kubelet' && identity !== undefined ? identity <= now : ended.has(`${host.name}/${name}`);
-      const units = declarations(context, host).flatMap(({ declaration: { unit, certificates = [] } }) =>
-        unit && state.units[unit.name]?.loaded && certificates.some(hasEnded) ? [unit.name] : [],
-      );
+      const units = declarations(context, host).flatMap(({ declaration }) => {
+        const { unit, certificates = [] } = declaration;
+        const isCutOff = certificates.some(hasEnded) || authoritiesOf(declaration).some((name) => replaced.includes(name));
+        return unit && state.units[unit.name]?.loaded && isCutOff ? [unit.name] : [];
+      });
       return units.length === 0 ? [] : [[host.name, units]];
     }),
   );

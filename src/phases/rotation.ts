@@ -8,10 +8,10 @@ import { stepId, type Desired } from '../engine/step.ts';
 import { ENCRYPTED_BY, encryptionKeyName, stageOf, type Rotatable } from '../pki/rotation.ts';
 import type { Authority } from '../pki/types.ts';
 import type { Context } from './context/context.ts';
-import { goesOn } from './issue-certificates.ts';
+import { goesOn, replacesEnded } from './issue-certificates.ts';
 import { observerOf } from './nodes.ts';
 import { RESTART_OWN, untilDone } from './steps/manifests.ts';
-import { rewrittenStep, servesStep } from './steps/step-ids.ts';
+import { revivedStep, rewrittenStep, servesStep } from './steps/step-ids.ts';
 
 export const rotation: Phase<Context> = {
   id: 'rotation',
@@ -42,6 +42,15 @@ export const rotation: Phase<Context> = {
         action: { kind: 'script', script: RESTART_OWN },
         lane: 'api',
         after: served,
+      });
+    if (replacesEnded(context, 'kubernetes'))
+      steps.push({
+        id: stepId(observer.name, 'rotation', 'authority'),
+        host: observer.name,
+        summary: 'start cluster services anew, which know no authority but one that has ended',
+        action: { kind: 'script', script: RESTART_OWN },
+        lane: 'api',
+        after: [...served, ...controlPlanes(context.cluster).map((host) => revivedStep(host, 'servers'))],
       });
     if (TOLD.some(isDropped))
       steps.push({

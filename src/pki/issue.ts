@@ -28,7 +28,7 @@ export async function issueCertificate(
     throw new SlipwayError(`The ${authority.name} authority expired on ${new Date(authority.notAfter).toISOString()}`, {
       code: 'AUTHORITY_EXPIRED',
       category: 'refused',
-      hint: 'check the clock of this machine first: authorities last for ten years, and slipway certs rotate-ca replaces them before',
+      hint: `check the clock of this machine first; then slipway certs rotate-ca ${authority.name} makes a new one, or slipway certs use-ca ${authority.name} takes one of your company`,
     });
   }
   const x509 = await loadX509();

@@ -396,7 +396,8 @@ export async function openState(directory: string, options: StateOptions): Promi
 
   async function advanceAuthority(name: Authority): Promise<void> {
     const known = inventory.authorities[name]!;
-    const vouching = async (): Promise<Signer | undefined> => (signsElsewhere(known) ? undefined : signerOf(name));
+    const vouching = async (): Promise<Signer | undefined> =>
+      signsElsewhere(known) || known.notAfter <= now() ? undefined : signerOf(name);
     const made = nextStage(known) === 'add' ? await newAuthority(name, known.generation + 1, await vouching()) : undefined;
     const { certificateSha256 } = known;
     const { trust = { generation: 1, sha256: certificateSha256, before: certificateSha256 }, ...record } = known;

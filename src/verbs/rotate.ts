@@ -5,7 +5,9 @@ import type { LocalHandler } from '../engine/materials.ts';
 import { runPipeline, type Finish } from '../engine/pipeline.ts';
 import { OPERATOR } from '../engine/step.ts';
 import type { Context } from '../phases/context/context.ts';
+import { advance } from '../phases/context/operator.ts';
 import { isInUse, isSecret, settledAt, signsElsewhere, stageOf, type Rotatable } from '../pki/rotation.ts';
+import type { AuthorityRecord } from '../pki/types.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying } from './planning.ts';
 import { conclude, renewCopies, type Confirm, type VerbPipeline } from './run.ts';
@@ -82,7 +84,27 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
   const hasTokens = (name: Rotatable): boolean => name === 'service-account.key' && stage(name) === 'drop';
   const isHeld = (name: Rotatable): boolean => hasTokens(name) && !endTokens && acceptedUntil(open) > Date.now();
 
-  let finish = await run([]);
+  /** Brings the hosts to the stage that the state directory has; or to the next, where that would take certificates of an authority that gives none any more. */
+  const catchUp = async (): Promise<Finish> => {
+    const signer = (name: Rotatable): AuthorityRecord | undefined => (isSecret(name) ? undefined : state.inventory().authorities[name]);
+    const ended = left.filter((name) => ['add', 'use'].includes(stage(name)) && (signer(name)?.notAfter ?? Infinity) <= Date.now());
+    const fresh = ended.filter((name) => stage(name) === 'add');
+    if (fresh.length > 0) await advance(new Set(fresh), { state, context: (await open.gather()).context });
+    // Requests are made for the next one alone.
+    const unasked = left.filter((name) => stage(name) === 'use' && signsElsewhere(signer(name)));
+    const skipTo = async (next: readonly Rotatable[]): Promise<Finish> => {
+      const finish = await run(next);
+      agreed = true;
+      return finish;
+    };
+    if (ended.length > 0) return skipTo(ended);
+    return run([]).catch((error: unknown) => {
+      if (unasked.length === 0 || !isUnsigned(error)) throw error;
+      return skipTo(unasked);
+    });
+  };
+
+  let finish = await catchUp();
   let waitsFor: Rotated['waitsFor'];
   while (finish.kind !== 'declined') {
     const over = left.filter((name) => stage(name) === 'forget');
@@ -100,7 +122,7 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
       finish = await run(left);
     } catch (error) {
       // All hosts accept the new authority by now: what is left is for somebody else to sign.
-      if (!agreed || !isSlipwayError(error) || error.code !== 'CERTIFICATES_UNSIGNED') throw error;
+      if (!agreed || !isUnsigned(error)) throw error;
       waitsFor = 'signatures';
       break;
     }
@@ -114,6 +136,8 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
     acceptedUntil: among.some(hasTokens) ? acceptedUntil(open) : undefined,
   };
 }
+
+const isUnsigned = (error: unknown): boolean => isSlipwayError(error) && error.code === 'CERTIFICATES_UNSIGNED';
 
 /** Hosts refuse a state directory that is behind them, and this machine may be gone after the run: their copy has a stage before they do. */
 const copyingFirst = (open: OpenCluster, pipeline: VerbPipeline): VerbPipeline => ({

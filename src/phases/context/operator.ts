@@ -8,7 +8,7 @@ import { bug, isSlipwayError } from '../../base/errors.ts';
 import type { DocumentName } from '../../components/component.ts';
 import { nodeAddress } from '../../components/topology.ts';
 import type { LocalHandler, Materials } from '../../engine/materials.ts';
-import { encryptionKeyName, madeFrom, signsElsewhere, sourcesOf } from '../../pki/rotation.ts';
+import { encryptionKeyName, madeFrom, signsElsewhere, sourcesOf, type Rotatable } from '../../pki/rotation.ts';
 import { publicKeyOf } from '../../pki/secrets.ts';
 import type { State } from '../../pki/state.ts';
 import type { Authority, CertificateSpec } from '../../pki/types.ts';
@@ -53,11 +53,8 @@ export function operator({ context, store, state }: OperatorOptions): { material
         for (const name of authorities) await state.createAuthority(name);
         await state.createSecret('service-account.key');
         await state.createSecret('encryption-key');
-        const make = (name: string) => (): Promise<string> => textOf(name as DocumentName, { context, state });
-        for (const name of documents) await state.secretDocument(name, make(name));
-        if (rotating.length === 0) return;
-        const names = new Set(rotating);
-        await state.advance(names, new Map(madeFrom(names).map((name) => [name, make(name)])));
+        for (const name of documents) await state.secretDocument(name, () => textOf(name as DocumentName, { context, state }));
+        if (rotating.length > 0) await advance(new Set(rotating), { context, state });
       },
       issue: async (parameters) => {
         const { host, certificates } = parameters as IssueParameters;
@@ -102,6 +99,10 @@ export function operator({ context, store, state }: OperatorOptions): { material
     },
   };
 }
+
+/** Takes these one stage further in the state directory, with all that is made of them. */
+export const advance = (names: ReadonlySet<Rotatable>, from: Pick<OperatorOptions, 'context' | 'state'>): Promise<void> =>
+  from.state.advance(names, new Map(madeFrom(names).map((name) => [name, () => textOf(name as DocumentName, from)])));
 
 const isToolMissing = (error: unknown): boolean => isSlipwayError(error) && error.code === 'ARTIFACT_TOOL_MISSING';
 

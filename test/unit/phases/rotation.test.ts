@@ -14,7 +14,7 @@ import { IDENTITY_PROBE } from '../../../src/view/kubelet-identity.ts';
 import { createAuthority } from '../../../src/pki/authorities.ts';
 import { advanced, stagesTaken, type Rotatable } from '../../../src/pki/rotation.ts';
 import { specDigest } from '../../../src/pki/status.ts';
-import { authorities, type AuthorityRecord, type Inventory, type SecretRecord } from '../../../src/pki/types.ts';
+import { authorities, type Authority, type AuthorityRecord, type Inventory, type SecretRecord } from '../../../src/pki/types.ts';
 import { contextOf, stuck } from './context.ts';
 import { digest, installed } from './installed.ts';
 
@@ -162,4 +162,30 @@ test('a kubelet that has renewed its certificate at the former authority gets an
   const steps = stepsFor(having(former, { ...resumed, inventory: { ...resumed.inventory, certificates: joined } }));
   expect(revived(steps)[0]!.needs).toContain('w-1/kube-controller-manager/serves');
   expect(stuck(steps)).toEqual([]);
+});
+
+describe('an authority that has ended', () => {
+  /** Its successor is in the state directory, and on no host. */
+  function replacing(name: Authority, stages: 1 | 2): readonly Step[] {
+    const inventory = after(stages, [name]);
+    const record = inventory.authorities[name]!;
+    const ended = stages === 1 ? { ...record, notAfter: 0 } : { ...record, other: { ...record.other!, notAfter: 0 } };
+    const trust = { generation: 2, sha256: digest('9'), before: digest('c') };
+    const context: Context = {
+      ...whole,
+      inventory: { ...inventory, authorities: { ...inventory.authorities, [name]: { ...ended, trust } } },
+      rotating: new Set(stages === 1 ? [name] : []),
+    };
+    return makePlan(rotate, context, context.states).steps;
+  }
+
+  test.each([1, 2] as const)('leaves nobody who believed it waiting for a turn, at stage %i', (stages) => {
+    for (const name of authorities) expect([name, stuck(replacing(name, stages))]).toEqual([name, []]);
+    for (const name of ['etcd', 'kubernetes'] as const) {
+      const steps = replacing(name, stages);
+      expect(restarted(steps)).toContain(name === 'etcd' ? 'w-1/kube-apiserver/unit' : 'w-2/kubelet/unit');
+      expect(restarted(steps.filter(({ change }) => change !== undefined))).toEqual([]);
+      expect(steps.some(({ id }) => id === 'cp-1/rotation/authority')).toBe(name === 'kubernetes');
+    }
+  });
 });

@@ -9,6 +9,7 @@ import { createAuthority } from '../../../src/pki/authorities.ts';
 import { givenAuthority } from '../../../src/pki/given.ts';
 import { rotatedSecrets, stageOf, type Rotatable } from '../../../src/pki/rotation.ts';
 import { openState, type State } from '../../../src/pki/state.ts';
+import { unsigned } from '../../../src/pki/status.ts';
 import { authorities } from '../../../src/pki/types.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import type { RotateOptions } from '../../../src/verbs/rotate.ts';
@@ -25,12 +26,15 @@ let runs: string[];
 /** So many runs succeed; the next one ends when the state directory has its stage, and no host. */
 let lasts: number;
 let later: number;
+/** Of the authority that signs until the rotation goes on. */
+let lacksSignatures: boolean;
 
 /** All that a run does to the state directory, without hosts. */
 async function runPipeline(pipeline: VerbPipeline): Promise<unknown> {
   const gathered = await pipeline.gather();
   const rotating = [...gathered.context.rotating!];
   runs.push(rotating.map((name) => `${stageOf(state.inventory(), name)} ${name}`).join(', '));
+  if (rotating.length === 0 && lacksSignatures) throw unsigned(['cp-1/etcd-peer']);
   const makeShared = pipeline.operator(gathered).local['make-shared']!;
   if (rotating.length > 0) await makeShared({ authorities: [], documents: [], rotating }, undefined as never);
   if (lasts-- === 0) throw new Error('interrupted');
@@ -70,7 +74,7 @@ const generationOf = (name: Rotatable): number => state.inventory().secrets[name
 
 beforeEach(async () => {
   const now = Date.now();
-  [later, lasts] = [0, Infinity];
+  [later, lasts, lacksSignatures] = [0, Infinity, false];
   jest.spyOn(Date, 'now').mockImplementation(() => now + later);
   root = await mkdtemp(join(tmpdir(), 'slipway-rotate-'));
   state = await openState(join(root, 'state'), { cluster: 'c' });
@@ -148,4 +152,23 @@ test('a snapshot from the middle of a rotation is refused once the former key is
   await interrupted(2, options);
   await expect(refuseDroppedKey(open, middle)).rejects.toMatchObject({ code: 'RESTORE_KEY_DROPPED' });
   await refuseDroppedKey(open, afterwards);
+});
+
+describe('an authority is replaced without a certificate of its own', () => {
+  const options = { names: ['etcd'], among: authorities } as const;
+
+  test('when it has ended, and does not vouch for the next', async () => {
+    later = 3651 * 24 * HOUR;
+    await rotated(options);
+    expect(runs).toEqual(['use etcd', 'drop etcd']);
+    expect(state.inventory().authorities.etcd).not.toHaveProperty('bridgeSha256');
+  });
+
+  test('when it signs elsewhere, and is not asked any more', async () => {
+    await withoutKey('etcd');
+    await interrupted(1, options);
+    lacksSignatures = true;
+    await rotated(options);
+    expect(runs).toEqual(['', 'use etcd', 'drop etcd']);
+  });
 });
