@@ -6,6 +6,7 @@ import type { Desired } from '../../engine/step.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
+import { isAway } from '../rollout/away.ts';
 import { drainScript, type DrainOptions } from '../steps/drain.ts';
 import { stepOf, type Removal } from './removal.ts';
 import { awaitUnmounted } from './volumes.ts';
@@ -28,7 +29,7 @@ export function drain({ dead, force, timeout }: Removal): Phase<Context> {
             ? { kind: 'script', script: `${KUBECTL} cordon ${quote(host.name)}` }
             : {
                 kind: 'script',
-                script: evacuation({ node: host.name, force, timeout, kubelet: kubeletRuns(context, host) }),
+                script: evacuation({ node: host.name, force, timeout, kubelet: kubeletRuns(context, host) && !isAway(context, host) }),
                 progress: true,
                 timeoutSeconds: timeout,
               },

@@ -22,7 +22,7 @@ export function drainScript({ node, force, timeout, kubelet }: DrainOptions): st
     '--delete-emptydir-data',
     `--timeout=${timeout}s`,
     ...(force ? ['--force', '--disable-eviction'] : []),
-    // Such pods are deleted with their node.
+    // Such pods are deleted with their node, or when its kubelet is back.
     ...(kubelet ? [] : ['--skip-wait-for-delete-timeout=1']),
   ];
   return HELD_PODS + scriptOf('phases/drain', { KUBECTL, NODE: node, FLAGS: flags, HELD, ALONE, ENDING, FAILED });

@@ -7,7 +7,7 @@ import type { Desired } from '../../engine/step.ts';
 import { CORDONED, registeredNodes } from '../../view/nodes.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
-import { isDrained } from '../rollout/away.ts';
+import { isAway, isDrained } from '../rollout/away.ts';
 import { batchOf, beforeTurn } from '../rollout/batches.ts';
 import { drainScript } from '../steps/drain.ts';
 import { drainStep, readyStep, uncordonStep } from '../steps/step-ids.ts';
@@ -44,7 +44,7 @@ export const drainNodes: Phase<Context> = {
                   kind: 'script' as const,
                   // What somebody else has cordoned stays so afterwards.
                   script: `[ "$(${KUBECTL} get node ${name} -o jsonpath='{.spec.unschedulable}')" = true ] || ${KUBECTL} annotate --overwrite node ${name} ${CORDONED}=upgrade
-${drainScript({ node: host.name, force, timeout, kubelet: true })}`,
+${drainScript({ node: host.name, force, timeout, kubelet: !isAway(context, host) })}`,
                   progress: true,
                   timeoutSeconds: timeout,
                 },

@@ -47,3 +47,10 @@ export function stoppedHalfway(from: string, to: string): Record<string, HostSta
   );
   return { ...states, 'cp-1': { ...rest, probes: { ...probes, [RUNNING_PROBE.name]: running } } };
 }
+
+/** The same, where a host answers a probe otherwise. */
+export function telling(context: Context, [host, { name }]: [string, { name: string }], change: (told: string) => string): Context {
+  const state = context.states[host]!;
+  const probes = { ...state.probes, [name]: change(state.probes[name] ?? '') };
+  return { ...context, states: { ...context.states, [host]: { ...state, probes } } };
+}

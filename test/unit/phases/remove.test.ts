@@ -12,6 +12,7 @@ import { MEMBERS_PROBE, refuseSplitEtcd } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { OURS_PROBE } from '../../../src/phases/reset/scripts.ts';
 import { contextOf, stuck } from './context.ts';
+import { telling } from './going.ts';
 
 const removal = { dead: false, force: false, timeout: 300 };
 
@@ -34,7 +35,7 @@ function running(limit: readonly string[], roles: Host['roles'] = ['worker'], no
       probes: {
         [OURS_PROBE.name]: 'path /opt/slipway\npath /var/lib/slipway/owned\npackage haproxy',
         [MEMBERS_PROBE.name]: name === 'cp-1' ? members.join('\n') : '',
-        [NODES_PROBE.name]: name === 'cp-1' ? nodes.map((node) => `version ${node} v1.36.3`).join('\n') : '',
+        [NODES_PROBE.name]: name === 'cp-1' ? nodes.map((node) => `ready ${node} True\nversion ${node} v1.36.3`).join('\n') : '',
       },
     },
   ]);
@@ -187,4 +188,12 @@ describe('a drain that failed', () => {
   test('is nothing else', () => {
     expect(explainDrain('kubelet.service is failed, its last words:')).toBeUndefined();
   });
+});
+
+test('a node that is not ready is not waited for to say that its pods have ended, though its kubelet runs', () => {
+  const waits = (ready: string): boolean => {
+    const context = telling(running(['w-1']), ['cp-1', NODES_PROBE], (told) => told.replace('w-1 True', `w-1 ${ready}`));
+    return !JSON.stringify(planOf(context)).includes('--skip-wait-for-delete');
+  };
+  expect([waits('True'), waits('Unknown')]).toEqual([true, false]);
 });

@@ -11,7 +11,7 @@ import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
 import { snapshotOf, UPGRADES_PROBE, versionBefore } from '../../../src/view/upgrades.ts';
 import { contextOf } from './context.ts';
-import { going } from './going.ts';
+import { going, telling } from './going.ts';
 import { installed } from './installed.ts';
 
 const stepsOf = (context: Context): readonly Step[] => makePlan(upgrade, context, context.states).steps;
@@ -63,6 +63,13 @@ describe('an upgrade', () => {
   test('to another minor of etcd has ended that change before anything of the API server is replaced', () => {
     const changes = stepsOf(going('1.36.3', '1.37.2')).flatMap(({ change }) => change ?? []);
     expect(changes.filter((change, i) => change !== changes[i - 1]).slice(0, 2)).toEqual(['cp-1/etcd', 'cp-1/control-plane']);
+  });
+
+  test('does not wait for a node that is not ready to say that its pods have ended', () => {
+    const away = stepsOf(telling(going('1.35.4', '1.36.3'), ['cp-1', NODES_PROBE], (told) => told.replace('w-1 True', 'w-1 Unknown')));
+    const waits = (node: string): boolean =>
+      !(away.find(({ id }) => id === `cp-1/drain-nodes/drain-${node}`)!.action as ScriptAction).script.includes('--skip-wait-for-delete');
+    expect([waits('w-1'), waits('cp-1')]).toEqual([false, true]);
   });
 
   test('of a patch leaves the pods where they are', () => {
