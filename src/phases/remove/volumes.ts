@@ -4,12 +4,12 @@ import { untilDone } from '../steps/manifests.ts';
 
 type Field = 'volumesInUse' | 'volumesAttached';
 
-/** Succeeds while the status of a node lists volumes in this field. */
-const lists = (node: string, field: Field): Shell =>
-  `[ -n "$(${KUBECTL} get node ${quote(node)} --ignore-not-found --request-timeout=10s -o jsonpath=${quote(`{.status.${field}}`)})" ]`;
+/** Sets `s_volumes` to what the status of a node lists in this field; fails where the API does not say. */
+const list = (node: string, field: Field): Shell =>
+  `s_volumes=$(${KUBECTL} get node ${quote(node)} --ignore-not-found --request-timeout=10s -o jsonpath=${quote(`{.status.${field}}`)})`;
 
 /** Waits until it lists none. Not for ever, and not to fail: a pod of a DaemonSet keeps its own, and Kubernetes takes any from a node that is gone, six minutes later. */
-const released = (node: string, field: Field): Shell => `(${untilDone(`! ${lists(node, field)}`, 60)}) || :`;
+const released = (node: string, field: Field): Shell => `(${untilDone(`{ ${list(node, field)} && [ -z "$s_volumes" ]; }`, 60)}) || :`;
 
 /** A drain ends when pods are gone; their kubelet gives up their volumes after that, and tells of it some seconds later. */
 export const awaitUnmounted = (node: string): Shell => released(node, 'volumesInUse');
@@ -23,7 +23,8 @@ export const deletePods = (node: string): Shell =>
  *
  * @see https://kubernetes.io/docs/concepts/cluster-administration/node-shutdown/#non-graceful-node-shutdown
  */
-export const detachVolumes = (node: string): Shell => `if ${lists(node, 'volumesAttached')}; then
+export const detachVolumes = (node: string): Shell => `${list(node, 'volumesAttached')}
+if [ -n "$s_volumes" ]; then
   ${KUBECTL} taint --overwrite node ${quote(node)} node.kubernetes.io/out-of-service=removed:NoExecute
   ${deletePods(node)}
   ${released(node, 'volumesAttached')}

@@ -43,7 +43,8 @@ export const drainNodes: Phase<Context> = {
                 action: {
                   kind: 'script' as const,
                   // What somebody else has cordoned stays so afterwards.
-                  script: `[ "$(${KUBECTL} get node ${name} -o jsonpath='{.spec.unschedulable}')" = true ] || ${KUBECTL} annotate --overwrite node ${name} ${CORDONED}=upgrade
+                  script: `s_cordoned=$(${KUBECTL} get node ${name} -o jsonpath='{.spec.unschedulable}')
+[ "$s_cordoned" = true ] || ${KUBECTL} annotate --overwrite node ${name} ${CORDONED}=upgrade
 ${drainScript({ node: host.name, force, timeout, kubelet: !isAway(context, host) })}`,
                   progress: true,
                   timeoutSeconds: timeout,
@@ -58,7 +59,8 @@ ${drainScript({ node: host.name, force, timeout, kubelet: !isAway(context, host)
           summary: `let ${host.name} take pods again`,
           action: {
             kind: 'script',
-            script: `[ -z "$(${KUBECTL} get node ${name} -o go-template='{{range $k, $v := .metadata.annotations}}{{if eq $k "${CORDONED}"}}yes{{end}}{{end}}')" ] || {
+            script: `s_ours=$(${KUBECTL} get node ${name} -o go-template='{{range $k, $v := .metadata.annotations}}{{if eq $k "${CORDONED}"}}yes{{end}}{{end}}')
+[ -z "$s_ours" ] || {
   ${KUBECTL} uncordon ${name} && ${KUBECTL} annotate node ${name} ${CORDONED}-
 }`,
           },
