@@ -1,5 +1,6 @@
 import type { Playbook } from '../src/engine/phase.ts';
 import { addons } from '../src/phases/addons.ts';
+import { backup } from '../src/phases/backup.ts';
 import type { Context } from '../src/phases/context/context.ts';
 import { controlPlane } from '../src/phases/control-plane.ts';
 import { etcd } from '../src/phases/etcd.ts';
@@ -22,7 +23,7 @@ export const upgrade: Playbook<Context, OpenCluster> = {
 };
 
 /** What waits for the nodes on the way back. */
-const servers = [etcd, controlPlane, addons, nodes, userManifests];
+const servers = [etcd, controlPlane, addons, nodes, userManifests, backup];
 
 /** Takes it back to the version before: the same the other way round, the nodes before the control planes. */
 export const rollback: Playbook<Context, OpenCluster> = {

@@ -1,10 +1,13 @@
 import { sh } from '../base/quote.ts';
 import { backup as component, BACKUP_PROBE, BACKUP_TIMER, DIRECTORY, START_TIMER, TIMER_FILE } from '../components/backup.ts';
+import { kubeApiserver } from '../components/kube-apiserver.ts';
+import { controlPlanes } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import { stepId, type Desired } from '../engine/step.ts';
+import { stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { installOn } from './steps/install.ts';
+import { servesStep, unitStep } from './steps/step-ids.ts';
 
 export const backup: Phase<Context> = {
   id: 'backup',
@@ -14,7 +17,8 @@ export const backup: Phase<Context> = {
     plannedHosts(context).flatMap((host): Desired[] => {
       const [installation] = installOn(context, host, component);
       if (installation === undefined) return stateOf(context, host).files[TIMER_FILE] === undefined ? [] : [withdrawal(host)];
-      const inputs = installation.inputs.filter((step) => !isLost(context, step));
+      const after = versionServes(context);
+      const inputs = installation.inputs.filter((step) => !isLost(context, step)).map((step) => waiting(step, { after }));
       return [
         ...inputs,
         ...leftovers(context, host, installation.inputs),
@@ -29,6 +33,10 @@ export const backup: Phase<Context> = {
       ];
     }),
 };
+
+/** The script writes the version of Kubernetes into every backup, also where no API server runs beside it: it gets another one when they all have it. */
+const versionServes = ({ upgrading, cluster }: Context): StepId[] =>
+  upgrading ? controlPlanes(cluster).flatMap((host) => [unitStep(host, kubeApiserver), servesStep(host, kubeApiserver)]) : [];
 
 /** A restore goes on without files of the operator's machine: hosts keep what they have of them. */
 const isLost = ({ ownFiles }: Context, { action }: Desired): boolean =>

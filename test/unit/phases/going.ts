@@ -10,8 +10,8 @@ import { contextOf, statesAfter } from './context.ts';
 import { installed } from './installed.ts';
 
 /** A cluster that runs one version and is to have another one. */
-export function going(from: string, to: string): Context {
-  const at = (version: string): Context => contextOf(`  kubernetes: { version: ${version} }`);
+export function going(from: string, to: string, ...[spec = '', change]: Parameters<typeof contextOf>): Context {
+  const at = (version: string): Context => contextOf(`  kubernetes: { version: ${version} }\n${spec}`, change);
   const { states, context: before } = installed(at(from));
   const { context } = installed(at(to));
   const address = context.cluster.hosts[0]!.privateAddress!;

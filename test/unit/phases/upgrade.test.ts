@@ -2,6 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { rollback, upgrade } from '../../../playbooks/upgrade.ts';
 import { isSlipwayError } from '../../../src/base/errors.ts';
+import type { Host } from '../../../src/config/cluster.ts';
 import { neverBegun, waitsFor } from '../../../src/engine/order.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { ScriptAction, Step } from '../../../src/engine/step.ts';
@@ -76,6 +77,26 @@ describe('an upgrade', () => {
     const patch = stepsOf(going('1.36.1', '1.36.3'));
     expect(patch.find(({ id }) => id === 'w-1/kubelet/unit')?.effect).toBe('pods go on running');
     expect(patch.filter(({ phase }) => phase === 'drain-nodes')).toEqual([]);
+  });
+});
+
+describe.each([
+  ['beside the API server', 'cp-1', {}],
+  ['on a host of etcd alone', 'w-1', { 'cp-1': ['control-plane'], 'w-1': ['etcd'] }],
+] as [string, string, Record<string, Host['roles']>][])('scheduled backups %s', (_, member, roles) => {
+  const spec = '  backup: { recipients: [age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj] }';
+
+  test.each([
+    ['1.36.3', '1.37.2', upgrade],
+    ['1.37.2', '1.36.3', rollback],
+  ])('say %s until the API server has %s', (from, to, playbook) => {
+    const found = going(from, to, spec, (cluster) => ({
+      ...cluster,
+      hosts: cluster.hosts.map((host) => ({ ...host, roles: roles[host.name] ?? host.roles })),
+    }));
+    const context = { ...found, upgrading: { ...found.upgrading!, back: playbook === rollback } };
+    const { steps } = makePlan(playbook, context, context.states);
+    expect(isBehind(steps, `${member}/backup/file/etc/slipway/backup/run`, 'cp-1/kube-apiserver/serves')).toBe(true);
   });
 });
 
