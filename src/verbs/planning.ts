@@ -127,7 +127,16 @@ export function planning(
       const more = wider?.(first.context);
       const gathered = more ? await read(more) : first;
       const asked = renewing && namedCertificates(gathered.context, renewing);
-      const context = { ...gathered.context, manifests, ownFiles, outageAccepted: acceptOutage, upgrading, renewing: asked, rotating };
+      const context = {
+        ...gathered.context,
+        manifests,
+        ownFiles,
+        outageAccepted: acceptOutage,
+        upgrading,
+        restoring,
+        renewing: asked,
+        rotating,
+      };
       return { ...gathered, context: keepsVersions ? keepingVersions(context) : context };
     },
     fetchFirst: async ({ context }) => {

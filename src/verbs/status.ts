@@ -143,7 +143,9 @@ async function problemsOf(
           warned(
             owed.map(({ name }) => name),
             'not as the cluster file says',
-            'slipway apply',
+            newest !== undefined && owed.some((host) => host.owed!.verb === 'slipway upgrade')
+              ? `slipway upgrade --to ${newest}`
+              : 'slipway apply',
           ),
         ]
       : []),

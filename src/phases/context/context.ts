@@ -29,6 +29,8 @@ export interface Context {
   outageAccepted?: boolean | undefined;
   /** In an upgrade: how pods are asked to leave nodes; `back`: to the version before; `keep`: how many earlier versions stay on the hosts, by default one. */
   upgrading?: (Pick<DrainOptions, 'force' | 'timeout'> & { back?: boolean; keep?: number }) | undefined;
+  /** etcd gets data of another time, or has just got them. */
+  restoring?: boolean | undefined;
   /** Certificates that somebody wants anew, however long they last; keyed as in the inventory. */
   renewing?: ReadonlySet<string> | undefined;
   /** The steps that are planned bring no certificates: units count those that were issued, due or not. */

@@ -44,7 +44,8 @@ function hardTaints(context: Context, host: Host): string[] {
   );
 }
 
-function changesMinor(context: Context, host: Host): boolean {
+/** Whether its kubelet gets another minor. */
+export function changesMinor(context: Context, host: Host): boolean {
   const runs = runningOn(context, host.name).versions.kubelet;
   return runs !== undefined && semver.minor(runs) !== semver.minor(versionsOn(context, host).kubelet);
 }

@@ -8,7 +8,9 @@ import type { Cluster, Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
 import { nodesOfOtherBackends } from '../../phases/nodes.ts';
+import { changesMinor } from '../../phases/rollout/away.ts';
 import { isLoaded } from '../../phases/rollout/turn.ts';
+import { registeredNodes } from '../../view/nodes.ts';
 import { versionsRunning } from '../../view/upgrades.ts';
 import { runningOn, versionsOf, type FixedFlag } from '../../view/running.ts';
 
@@ -46,6 +48,7 @@ function versionChanges(context: Context): SlipwayError[] {
   const servers = versionsOf(context, 'kube-apiserver');
   const mixed = versionsRunning(context).length > 1;
   const others = (servers.length > 0 ? servers : versionsOf(context, 'kubelet')).filter(({ version }) => version !== wanted);
+  if (others.length === 0) return kubeletChanges(context);
   return [...new Set(others.map(({ version }) => version))].map((version) => {
     const hosts = others.filter((one) => one.version === version).map(({ host }) => host);
     return new SlipwayError(`kubernetes.version is ${wanted}, and the cluster runs ${version} (${several(hosts)})`, {
@@ -55,6 +58,26 @@ function versionChanges(context: Context): SlipwayError[] {
       hint: wayOut({ version, wanted, mixed }),
     });
   });
+}
+
+/** Only an upgrade drains. It needs the API for that: without one, and for a restore, it would be no way out. */
+function kubeletChanges(context: Context): SlipwayError[] {
+  const wanted = context.versions.kubernetes;
+  const hosts = plannedHosts(context)
+    .filter((host) => changesMinor(context, host) && registeredNodes(context)?.has(host.name))
+    .map(({ name }) => name);
+  if (hosts.length === 0 || context.restoring) return [];
+  return [
+    new SlipwayError(
+      `kubernetes.version is ${wanted}, and ${several(hosts)} ${hosts.length === 1 ? 'has' : 'have'} a kubelet of another minor`,
+      {
+        code: 'VERSION_FIXED',
+        category: 'refused',
+        where: hosts.length === 1 ? { host: hosts[0]! } : {},
+        hint: `pods move elsewhere before a kubelet gets another minor: slipway upgrade --to ${wanted} does that, and all that apply does`,
+      },
+    ),
+  ];
 }
 
 function wayOut({ version, wanted, mixed }: { version: string; wanted: string; mixed: boolean }): string {

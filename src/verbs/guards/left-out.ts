@@ -15,15 +15,16 @@ import type { OpenCluster } from '../open/cluster.ts';
 import { debtText, readDebts } from '../owed.ts';
 
 /** Says which hosts the plan goes on without, and what else it must do without for that. */
-export async function warnOfSkipped({ skipped = [] }: Context, { state, emit }: OpenCluster): Promise<void> {
+export async function warnOfSkipped({ skipped = [], upgrading, versions }: Context, { state, emit }: OpenCluster): Promise<void> {
   if (skipped.length === 0) return;
   const debts = await readDebts(state.directory);
+  const command = upgrading ? `slipway upgrade --to ${versions.kubernetes}` : 'slipway apply';
   for (const { host, error } of skipped) {
     const debt = debts[host.name];
     emit({
       code: 'warning',
       message: `${host.name} cannot be reached and is left out: ${error.message}${debt === undefined ? '' : `; it has been ${debtText(debt)}`}`,
-      hint: `when it can be: slipway apply${isServer(host) ? '; it may be one of those on which etcd counts' : ''}`,
+      hint: `when it can be: ${command}${isServer(host) ? '; it may be one of those on which etcd counts' : ''}`,
     });
   }
 }

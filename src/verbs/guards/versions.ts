@@ -5,6 +5,8 @@ import { several } from '../../base/words.ts';
 import { controlPlanes } from '../../components/topology.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { serverVersion } from '../../phases/context/versions.ts';
+import { observerOf } from '../../phases/nodes.ts';
+import { isDrained } from '../../phases/rollout/away.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { versionsOf } from '../../view/running.ts';
 import { SNAPSHOTS, versionBefore, versionsRunning } from '../../view/upgrades.ts';
@@ -91,14 +93,22 @@ export function refuseUnsafeVersions(context: Context): void {
       `${several(behind)} would keep an API server that is older than kubelets of ${wanted}`,
       'a kubelet may never be newer than any API server: run it when all control planes can be reached, or take out what is gone (slipway remove --dead)',
     );
+  const undrained = observerOf(context) ? [] : plannedHosts(context).filter((host) => isDrained(context, host));
+  if (undrained.length > 0)
+    return refuse(
+      'SERVER_LEFT_OUT',
+      `${several(undrained.map(({ name }) => name))} cannot be drained: that is done through a control plane, and the run has none that answers`,
+      'add one to --limit, or run it without',
+    );
   const old = [...(registeredNodes(context)?.values() ?? [])].filter(
     ({ version }) => version !== undefined && semver.minor(wanted) - semver.minor(version) > NODE_SKEW,
   );
-  if (old.length > 0)
+  // Where the API servers have that minor already, this is the run that brings such nodes up to date.
+  if (old.length > 0 && semver.minor(wanted) > semver.minor(oldest.version))
     refuse(
       'NODE_TOO_OLD',
       `${several(old.map(({ name }) => name))} ${old.length === 1 ? 'has' : 'have'} a kubelet of ${old[0]!.version!.slice(1)}, with which an API server of ${wanted} does not work`,
-      'a kubelet may be three minors older and no more: bring these nodes up to date first (slipway apply), or take them out (slipway remove)',
+      `a kubelet may be three minors older and no more: bring these nodes up to date first (slipway upgrade --to ${oldest.version}), or take them out (slipway remove)`,
     );
 }
 

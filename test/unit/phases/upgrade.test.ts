@@ -6,6 +6,7 @@ import type { Host } from '../../../src/config/cluster.ts';
 import { neverBegun, waitsFor } from '../../../src/engine/order.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { ScriptAction, Step } from '../../../src/engine/step.ts';
+import { refuseChanges } from '../../../src/verbs/guards/changes.ts';
 import { ladder, nextVersion, refuseUnsafeRollback, refuseUnsafeVersions, waysFrom } from '../../../src/verbs/guards/versions.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
@@ -275,6 +276,53 @@ describe('versions', () => {
       return { ...context, states: { ...context.states, 'cp-1': { ...state, probes: { ...probes, [NODES_PROBE.name]: told } } } };
     };
     expect(() => refuseUnsafeVersions(withKubelet('1.34.4'))).not.toThrow();
-    expect(() => refuseUnsafeVersions(withKubelet('1.33.6'))).toThrow(expect.objectContaining({ code: 'NODE_TOO_OLD' }));
+    expect(() => refuseUnsafeVersions(withKubelet('1.33.6'))).toThrow(
+      expect.objectContaining({ code: 'NODE_TOO_OLD', hint: expect.stringContaining('slipway upgrade --to 1.36.3') }),
+    );
+  });
+});
+
+describe('a node that an upgrade has left behind', () => {
+  function behind(version: string): Context {
+    const { states } = going('1.35.4', '1.35.4');
+    const all = going('1.36.3', '1.36.3');
+    const context = telling(
+      { ...all, states: { ...all.states, 'w-1': states['w-1']! } },
+      ['w-1', RUNNING_PROBE],
+      () => `runs kubelet ${version}`,
+    );
+    return telling(context, ['cp-1', NODES_PROBE], (told) => told.replace('w-1 v1.36.3', `w-1 v${version}`));
+  }
+  const applying = (version: string): Context => ({ ...behind(version), upgrading: undefined });
+
+  test('gets no other minor by apply, which would not drain it', () => {
+    expect(() => refuseChanges(applying('1.35.4'))).toThrow(
+      expect.objectContaining({ code: 'VERSION_FIXED', hint: expect.stringContaining('slipway upgrade --to 1.36.3') }),
+    );
+  });
+
+  test.each<[string, () => Context]>([
+    ['by a patch', () => applying('1.36.1')],
+    ['outside of the limit', () => ({ ...applying('1.35.4'), limit: ['cp-1', 'w-2'] })],
+    ['in a restore', () => ({ ...applying('1.35.4'), restoring: true })],
+    ['while no API answers', () => telling(applying('1.35.4'), ['cp-1', NODES_PROBE], () => '')],
+  ])('is not in the way %s', (_, context) => {
+    expect(() => refuseChanges(context())).not.toThrow();
+  });
+
+  test.each(['1.35.4', '1.32.0'])('is drained and brought up to date from %s by an upgrade to the version of the others', (version) => {
+    expect(() => refuseUnsafeVersions(behind(version))).not.toThrow();
+    const steps = stepsOf(behind(version));
+    expect(steps.filter(({ phase }) => phase === 'drain-nodes').map(({ summary }) => summary)).toEqual([
+      'cordon and drain w-1',
+      'let w-1 take pods again',
+    ]);
+    expect(isBehind(steps, 'w-1/kubelet/unit', 'cp-1/drain-nodes/drain-w-1')).toBe(true);
+  });
+
+  test('is not upgraded without a control plane that drains it', () => {
+    expect(() => refuseUnsafeVersions({ ...behind('1.35.4'), limit: ['w-1'] })).toThrow(
+      expect.objectContaining({ code: 'SERVER_LEFT_OUT' }),
+    );
   });
 });

@@ -69,7 +69,7 @@ describe('what a running cluster cannot change', () => {
     ]);
   });
 
-  test('a node that lags behind the API servers may catch up; without them the nodes are the cluster', () => {
+  test('a node that lags behind the API servers may catch up while none of them answers; without them the nodes are the cluster', () => {
     const lagging = (text: string, host: string): string => (host === 'w-1' ? text.replace(VERSION, '1.35.4') : text);
     expect(refusals(running(contextOf(), lagging))).toEqual([]);
     const alone = (text: string, host: string): string => (host === 'w-1' ? text.replace(VERSION, '1.35.4') : '');
