@@ -11,7 +11,8 @@ export const SNAPSHOTS = `${VAR}/before-upgrade`;
 /** The name of a snapshot says from which version of Kubernetes to which one the cluster went then. */
 export const snapshotName = ({ from, to }: Way): string => `${from}-to-${to}.db`;
 
-export const UPGRADES_PROBE = { name: 'upgrades', script: `ls ${SNAPSHOTS}` };
+/** Prints the name of each, and when it was saved, in seconds since 1970. */
+export const UPGRADES_PROBE = { name: 'upgrades', script: `find ${SNAPSHOTS}/ -maxdepth 1 -name '*.db' -printf '%f %Ts\\n'` };
 
 /** A change of version that was begun. */
 export interface Way {
@@ -23,16 +24,22 @@ export interface Way {
 interface Snapshot extends Way {
   host: string;
   path: string;
+  /** Seconds since 1970. */
+  saved: number;
 }
 
-/** Only members of etcd have any. */
+/** In the order in which they were saved: their versions do not say which upgrade was the last. Only members of etcd have any. */
 export const snapshots = ({ cluster, states }: Observed): Snapshot[] =>
-  etcdMembers(cluster).flatMap(({ name: host }) =>
-    (states[host]?.probes[UPGRADES_PROBE.name] ?? '').split('\n').flatMap((line) => {
-      const [, from, to] = /^(\d+\.\d+\.\d+)-to-(\d+\.\d+\.\d+)\.db$/.exec(line) ?? [];
-      return isVersion(from) && isVersion(to) ? [{ from, to, host, path: `${SNAPSHOTS}/${line}` }] : [];
-    }),
-  );
+  etcdMembers(cluster)
+    .flatMap(({ name: host }) =>
+      (states[host]?.probes[UPGRADES_PROBE.name] ?? '').split('\n').flatMap((line) => {
+        const [, from, to, saved = 0] = /^(\d+\.\d+\.\d+)-to-(\d+\.\d+\.\d+)\.db(?: (\d{1,12}))?$/.exec(line) ?? [];
+        return isVersion(from) && isVersion(to)
+          ? [{ from, to, host, path: `${SNAPSHOTS}/${snapshotName({ from, to })}`, saved: Number(saved) }]
+          : [];
+      }),
+    )
+    .toSorted((a, b) => a.saved - b.saved);
 
 /** What was saved when a cluster of this version was about to get a newer one; undefined: nothing of that is left. */
 export const snapshotOf = (observed: Observed, version: string): Snapshot | undefined =>
@@ -58,9 +65,8 @@ export function versionsRunning(observed: Observed): string[] {
 export function versionBefore(observed: Observed, noted: string): string | undefined {
   const newest = versionsRunning(observed).at(-1);
   if (newest === undefined) return undefined;
-  // Its last upgrade was from here, and was put back or taken back.
-  if (snapshotOf(observed, newest) !== undefined) return newest;
-  const last = snapshots(observed).filter(({ from, to }) => to === newest && from !== to);
-  if (last.some(({ from }) => semver.gt(from, newest))) return newest;
-  return last[0]?.from ?? (semver.lt(noted, newest) ? noted : undefined);
+  const last = snapshots(observed).findLast(({ from, to }) => (from === newest ? semver.gt(to, from) : to === newest));
+  if (last === undefined) return semver.lt(noted, newest) ? noted : undefined;
+  // Else its last upgrade was from here, and was put back or taken back.
+  return semver.lt(last.from, newest) ? last.from : newest;
 }

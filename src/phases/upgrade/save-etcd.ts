@@ -64,10 +64,7 @@ function getsOtherEtcd(context: Context, host: Host): boolean {
 /** The snapshots of a host that make room for a new one: all but that of its last upgrade, which a way back may want. */
 function outdatedBy(file: string, context: Context, { name }: Host): string[] {
   const others = snapshots(context).filter(({ host, path }) => host === name && path !== file);
-  const last = others
-    .filter(({ from, to }) => semver.gt(to, from))
-    .toSorted((a, b) => semver.compare(a.to, b.to))
-    .at(-1);
+  const last = others.findLast(({ from, to }) => semver.gt(to, from));
   return others.filter((snapshot) => snapshot !== last).map(({ path }) => path);
 }
 

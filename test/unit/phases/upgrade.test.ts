@@ -1,3 +1,7 @@
+import { execSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { rollback, upgrade } from '../../../playbooks/upgrade.ts';
@@ -11,7 +15,7 @@ import { ladder, nextVersion, refuseUnsafeRollback, refuseUnsafeVersions, waysFr
 import type { Context } from '../../../src/phases/context/context.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
-import { snapshotOf, UPGRADES_PROBE, versionBefore } from '../../../src/view/upgrades.ts';
+import { snapshotOf, SNAPSHOTS, UPGRADES_PROBE, versionBefore } from '../../../src/view/upgrades.ts';
 import { contextOf } from './context.ts';
 import { going, telling } from './going.ts';
 import { installed } from './installed.ts';
@@ -232,6 +236,29 @@ describe('what a cluster had before', () => {
     const lied = { ...context, states: { ...context.states, 'w-1': { ...rest, probes: { ...probes, [probe]: text } } } };
     expect(waysFrom(lied)).toEqual(waysFrom(context));
     expect(snapshotOf(lied, '1.36.3')).toBeUndefined();
+  });
+
+  describe('after an upgrade that was given up for another one', () => {
+    const saved = '1.36.1-to-1.36.3.db 200\n1.36.1-to-1.37.2.db 100';
+
+    test('is what the last one in time has left', () => {
+      expect(snapshotOf(runs('1.36.1', saved), '1.36.1')).toMatchObject({ to: '1.36.3' });
+      expect(versionBefore(runs('1.37.2', `${saved}\n1.36.3-to-1.37.2.db 300`), '1.37.2')).toBe('1.36.3');
+    });
+
+    test('stays when the next snapshot is saved', () => {
+      const steps = stepsOf(telling(going('1.36.3', '1.37.2'), ['cp-1', UPGRADES_PROBE], () => saved));
+      const { script } = steps.find(({ phase }) => phase === 'save-etcd')!.action as ScriptAction;
+      expect(/OUTDATED=.*/.exec(script)![0]).toMatch(/^OUTDATED=\S*1.36.1-to-1.37.2.db\W*$/);
+    });
+
+    test('is told by the times of the files', () => {
+      const directory = mkdtempSync(join(tmpdir(), 'slipway-snapshots-'));
+      const files = 'touch -d @200 1.36.1-to-1.36.3.db; touch -d @100 1.36.1-to-1.37.2.db; touch 1.36.3-to-1.37.2.db.new';
+      const told = execSync(`${files}; ${UPGRADES_PROBE.script.replace(SNAPSHOTS, '.')} | sort`, { cwd: directory, encoding: 'utf8' });
+      rmSync(directory, { recursive: true });
+      expect(told.trim()).toBe(saved);
+    });
   });
 
   test('is in the cluster file until an upgrade ends', () => {
