@@ -28,6 +28,7 @@ export function versionsText(
       `The cluster is between versions: slipway upgrade --to ${newest} takes all of it there.`,
       ...(back === undefined || back === newest ? [] : [`  or back to ${back}: slipway upgrade --rollback`]),
     ];
+  if (next === newest) return [`An upgrade has not come to its end: slipway upgrade --to ${newest} finishes it.`];
   const minor = newest.split('.').slice(0, 2).join('.');
   const support =
     supportEnds === undefined

@@ -44,9 +44,14 @@ export interface Ways {
 export function waysFrom(context: Context): Ways {
   const running = versionsRunning(context);
   const newest = running.at(-1);
-  const next = newest === undefined ? undefined : running.length > 1 ? newest : nextVersion(newest);
+  const next = newest === undefined ? undefined : running.length > 1 || isUnfinished(context, newest) ? newest : nextVersion(newest);
   return { running, next, back: versionBefore(context, context.versions.kubernetes) };
 }
+
+/** When all have the new version, an upgrade has yet to let the last nodes take pods again, and to write the cluster file. */
+const isUnfinished = (context: Context, running: string): boolean =>
+  semver.lt(context.versions.kubernetes, running) ||
+  context.cluster.hosts.some(({ name }) => registeredNodes(context)?.get(name)?.cordonedByUs);
 
 const refusal = (code: string, message: string, hint: string): SlipwayError =>
   new SlipwayError(message, { code, category: 'refused', hint });

@@ -21,6 +21,10 @@ describe('status tells of versions', () => {
     expect(told({ ...at('1.36.3'), states })).toContain('etcd 3.7.4 on cp-1 is newer than the 3.6.8 that goes with Kubernetes 1.36.3.\n');
   });
 
+  test('that an upgrade has not written the cluster file yet', () => {
+    expect(told({ ...at('1.37.2'), versions: at('1.36.3').versions })).toContain('slipway upgrade --to 1.37.2 finishes it');
+  });
+
   test('of a stopped upgrade what runs where, and both ways out', () => {
     const text = told({ ...at('1.36.3'), states: stoppedHalfway('1.36.3', '1.37.2') });
     expect(text).toMatch(/^HOST +ETCD +KUBE-APISERVER .*\ncp-1 +3\.7\.4 +1\.37\.2 .* 1\.36\.3 .*\nw-1 +- +- .* 1\.36\.3/m);

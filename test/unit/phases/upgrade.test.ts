@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { rollback, upgrade } from '../../../playbooks/upgrade.ts';
+import { componentVersions } from '../../../src/artifacts/catalogue.ts';
 import { isSlipwayError } from '../../../src/base/errors.ts';
 import type { Host } from '../../../src/config/cluster.ts';
 import { neverBegun, waitsFor } from '../../../src/engine/order.ts';
@@ -263,6 +264,21 @@ describe('what a cluster had before', () => {
 
   test('is in the cluster file until an upgrade ends', () => {
     expect(versionBefore(runs('1.37.2', ''), '1.36.3')).toBe('1.36.3');
+  });
+});
+
+describe.each(['1.36.3', '1.37.2'])('an upgrade that was stopped when all had %s', (version) => {
+  const all = going(version, version);
+
+  test('goes on where the cluster file does not say so yet', () => {
+    expect(waysFrom({ ...all, versions: componentVersions('1.35.4') }).next).toBe(version);
+    expect(waysFrom(all).next).not.toBe(version);
+  });
+
+  test('goes on where a node is still cordoned by it', () => {
+    const cordoned = telling(all, ['cp-1', NODES_PROBE], (told) => `${told}\ncordoned w-2 yes\nupgraded w-2 yes`);
+    expect(waysFrom(cordoned).next).toBe(version);
+    expect(stepsOf(cordoned).map(({ id }) => id)).toContain('cp-1/drain-nodes/uncordon-w-2');
   });
 });
 
