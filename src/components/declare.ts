@@ -42,6 +42,18 @@ const declaredBy = once((declaring: Declaring) =>
   ),
 );
 
+/**
+ * The same context without hosts that were not read and whose address only they could tell. Units and certificates of the others can be named from it;
+ * nothing may be written from it, because files would lack those hosts.
+ */
+export const asFarAsKnown = <T extends Declaring>(declaring: T): T => withoutAddressless(declaring) as T;
+
+const withoutAddressless = once((declaring: Declaring): Declaring => {
+  const { cluster, facts } = declaring;
+  const hosts = cluster.hosts.filter(({ name, privateAddress }) => privateAddress !== undefined || facts[name] !== undefined);
+  return hosts.length === cluster.hosts.length ? declaring : { ...declaring, cluster: { ...cluster, hosts } };
+});
+
 /** Artefacts of the images that every node keeps, in the order of the catalogue. */
 export const nodeImages = once((cluster: Cluster): readonly ArtefactName[] => {
   const used = components.filter(({ runsOn }) => cluster.hosts.some((host) => runsOn(host, cluster)));

@@ -1,5 +1,6 @@
 import { SlipwayError } from '../base/errors.ts';
 import { list } from '../base/words.ts';
+import { asFarAsKnown } from '../components/declare.ts';
 import { OPERATOR } from '../engine/step.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
 import { certificatesOf } from '../phases/issue-certificates.ts';
@@ -71,7 +72,7 @@ export async function certificates(open: OpenCluster): Promise<CertificatesRepor
   const onHosts = cluster.hosts
     .filter(({ name }) => context.facts[name] !== undefined)
     .map(async (host): Promise<CertificateStatus[]> => {
-      const wanted = certificatesOf(context, host);
+      const wanted = certificatesOf(asFarAsKnown(context), host);
       const held = heldIn((await (await open.runner(host.name)).run(certificatesProbe(wanted))).stdout);
       return wanted.map((certificate) => {
         const { path, notAfter } = held(certificate);

@@ -1,5 +1,5 @@
 import { LOCAL_ETCDCTL } from '../components/etcd.ts';
-import { declarations } from '../components/declare.ts';
+import { asFarAsKnown, declarations } from '../components/declare.ts';
 import { isControlPlane, isEtcdMember, KUBECTL } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { messageOf } from '../base/errors.ts';
@@ -30,7 +30,7 @@ async function lookAt(open: OpenCluster, { context, host }: { context: Context; 
   const facts = context.facts[host.name];
   if (facts === undefined)
     return { [`${host.name}/unread.txt`]: `${context.unread?.find((each) => each.host.name === host.name)?.error.message ?? ''}\n` };
-  const units = declarations(context, host).flatMap(({ declaration: { unit } }) => (unit === undefined ? [] : [unit.name]));
+  const units = declarations(asFarAsKnown(context), host).flatMap(({ declaration: { unit } }) => (unit === undefined ? [] : [unit.name]));
   const looks = {
     // df comes last: it waits for ever for a volume whose server is gone, which the kernel's log tells of.
     host: 'uname -a; cat /etc/os-release; timedatectl; uptime; free -m; swapon --show; journalctl --no-pager -k -n 300; df -lhT; df -li',

@@ -1,6 +1,6 @@
 import { supportEnds } from '../artifacts/catalogue.ts';
 import type { SlipwayError } from '../base/errors.ts';
-import { declarations } from '../components/declare.ts';
+import { asFarAsKnown, declarations } from '../components/declare.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Gathered } from '../engine/pipeline.ts';
 import type { Context } from '../phases/context/context.ts';
@@ -214,10 +214,9 @@ type OwnStatus = Pick<HostStatus, 'versions' | 'units' | 'summary' | 'certificat
 
 const notRead: OwnStatus = { versions: {}, units: [], summary: 'not read', certificates: '-', firstCertificateEnds: undefined };
 
-function ownStatus({ cluster, facts, versions, hostVersions, states, inventory, now }: Context, host: Host): OwnStatus {
-  // What is declared for a host does not depend on hosts that could not be read, whose addresses may not be known.
-  const read = { ...cluster, hosts: cluster.hosts.filter(({ name }) => facts[name] !== undefined) };
-  const declared = declarations({ cluster: read, facts, versions, hostVersions }, host);
+function ownStatus(context: Context, host: Host): OwnStatus {
+  const { states, inventory, now } = context;
+  const declared = declarations(asFarAsKnown(context), host);
   const units = declared.flatMap(({ declaration: { unit } }) => {
     if (!unit) return [];
     const found = states[host.name]?.units[unit.name];

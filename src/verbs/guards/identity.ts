@@ -1,6 +1,6 @@
 import { SlipwayError } from '../../base/errors.ts';
 import { list, several } from '../../base/words.ts';
-import { declarations } from '../../components/declare.ts';
+import { asFarAsKnown, declarations } from '../../components/declare.ts';
 import { stagesTaken } from '../../pki/rotation.ts';
 import type { Authority } from '../../pki/types.ts';
 import { plannedHosts, stateOf, type Context } from '../../phases/context/context.ts';
@@ -112,7 +112,7 @@ function lackedAuthorities(context: Context, hosts: readonly string[]): Lacking[
   const found = new Map<Authority, string[]>();
   for (const host of context.cluster.hosts.filter(({ name }) => hosts.includes(name))) {
     const { files } = stateOf(context, host);
-    for (const { declaration } of declarations(context, host))
+    for (const { declaration } of declarations(asFarAsKnown(context), host))
       for (const { path, from } of declaration.files ?? []) {
         const authority = 'ref' in from ? (/^(?:authority|signer):(.*)/.exec(from.ref)?.[1] as Authority | undefined) : undefined;
         if (authority === undefined || context.inventory.authorities[authority] || files[path] === undefined) continue;

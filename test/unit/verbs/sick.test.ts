@@ -1,0 +1,67 @@
+import { describe, expect, test } from '@jest/globals';
+import { SlipwayError } from '../../../src/base/errors.ts';
+import type { Context } from '../../../src/phases/context/context.ts';
+import { certificates } from '../../../src/verbs/certificates.ts';
+import { examine } from '../../../src/verbs/doctor.ts';
+import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
+import { status } from '../../../src/verbs/status.ts';
+import { verify } from '../../../src/verbs/verify.ts';
+import { NODES_PROBE } from '../../../src/view/nodes.ts';
+import { scriptedHost } from '../../helpers/scripted-host.ts';
+import { contextOf } from '../phases/context.ts';
+import { installed } from '../phases/installed.ts';
+
+const DEPLOYMENT = '{"spec":{},"status":{"availableReplicas":1}}\n@pods\n';
+const WELL: Readonly<Record<string, string>> = { 'api-server': 'readyz check passed', coredns: DEPLOYMENT };
+
+/** A cluster that was gathered like this, and whose hosts answer each probe as `prints` has it, or that all is well. */
+function opened(context: Context, prints: Readonly<Record<string, string>> = {}): OpenCluster {
+  const answer = (script: string): string =>
+    [...script.matchAll(/@probe %s\\n' ([\w-]+)/g)].map(([, id]) => `@probe ${id}\n${prints[id!] ?? WELL[id!] ?? 'HTTP 200'}\n`).join('');
+  const open: Partial<OpenCluster> = {
+    ...{ cluster: context.cluster, emit: () => {}, stop: new AbortController().signal, start: 0, stats: {} },
+    lock: { run: 'r', operator: 'op', verb: 'slipway status', since: '' },
+    state: { directory: '/nowhere' } as OpenCluster['state'],
+    gather: async () => ({ context, states: context.states, stamps: {} }),
+    runner: async (host) =>
+      scriptedHost(host)
+        .on('@problem', { code: 1 })
+        .on('', (script) => `${answer(script)}\n@probe end\n`),
+  };
+  return open as OpenCluster;
+}
+
+/** An installed cluster, of whose hosts the gathering has these probes. */
+function running(probes: Readonly<Record<string, Readonly<Record<string, string>>>> = {}): Context {
+  const { context } = installed(contextOf());
+  const nodes = context.cluster.hosts.map(({ name }) => `ready ${name} True\nversion ${name} v${context.versions.kubelet}`).join('\n');
+  const states = Object.entries(context.states).map(([name, state]) => [
+    name,
+    { ...state, probes: { ...state.probes, [NODES_PROBE.name]: nodes, ...probes[name] } },
+  ]);
+  return { ...context, states: Object.fromEntries(states) as Context['states'] };
+}
+
+/** With another control plane, which could not be read and whose address the cluster file does not have. */
+function withUnread(context: Context, category: SlipwayError['category'] = 'unreachable'): Context {
+  const { privateAddress: _, ...first } = context.cluster.hosts[0]!;
+  const host = { ...first, name: 'cp-2', address: 'cp-2.example.org' };
+  const cluster = { ...context.cluster, hosts: [...context.cluster.hosts, host] };
+  const facts = Object.entries(context.facts).map(([name, own]) => [name, { ...own, cluster: { name: cluster.name, id: 'a1' } }]);
+  const error = new SlipwayError('it does not answer', { code: 'REMOTE_TIMEOUT', category });
+  return { ...context, cluster, clusterId: 'a1', facts: Object.fromEntries(facts) as Context['facts'], unread: [{ host, error }] };
+}
+
+describe('without a control plane that alone knows its address', () => {
+  const open = opened(withUnread(running()));
+
+  test('status and verify name it', async () => {
+    expect((await status(open, { drift: false })).report.problems[0]).toMatchObject({ hosts: ['cp-2'] });
+    expect((await verify(open, { deep: false })).checks).toContainEqual(expect.objectContaining({ id: 'hosts', ok: 'fail' }));
+  });
+
+  test('certs status and doctor tell of the others', async () => {
+    expect((await certificates(open)).certificates).toContainEqual(expect.objectContaining({ host: 'cp-1', name: 'etcd-peer' }));
+    expect(JSON.stringify(await examine(open))).toContain('cp-1/log.txt');
+  });
+});
