@@ -9,6 +9,7 @@ import { hasLostData } from '../view/members.ts';
 import { registeredNodes, type Node } from '../view/nodes.ts';
 import { runningOn, type Running } from '../view/running.ts';
 import { driftOf, type Comparison } from './drift.ts';
+import { versionHint } from './guards/changes.ts';
 import { identityProblem } from './guards/identity.ts';
 import { waysFrom, type Ways } from './guards/versions.ts';
 import { warnOfStrays } from './guards/strays.ts';
@@ -132,10 +133,12 @@ async function problemsOf(
   const ending = hosts.filter(({ firstCertificateEnds: ends }) => ends !== undefined && Date.parse(ends) - Date.parse(time) < SOON * DAY);
   const owed = hosts.filter((host) => host.owed !== undefined);
   const newest = versions.running.at(-1);
+  const wayOut = versionHint(context);
+  const isTold = wayOut !== undefined && found.some(({ next }) => next === wayOut);
   return [
     ...found.filter(({ severity }) => severity === 'error'),
     ...found.filter(({ severity }) => severity === 'warning'),
-    ...(versions.running.length > 1
+    ...(versions.running.length > 1 && !isTold
       ? [warned([], `it is between the versions ${versions.running.join(' and ')}`, `slipway upgrade --to ${newest!}`)]
       : []),
     ...(owed.length > 0

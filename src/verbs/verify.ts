@@ -8,6 +8,7 @@ import type { Cluster, Host } from '../config/cluster.ts';
 import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
 import { registeredNodes } from '../view/nodes.ts';
 import { runningOn } from '../view/running.ts';
+import { versionHint } from './guards/changes.ts';
 import { identityProblem } from './guards/identity.ts';
 import type { OpenCluster } from './open/cluster.ts';
 
@@ -139,6 +140,7 @@ function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, 
       .map(({ name }) => name),
     statesAreCurrent: current,
     identityProblem: problem,
+    versionHint: current ? versionHint(context) : undefined,
     patience: patienceOf({ context, current }, wait),
   };
 }

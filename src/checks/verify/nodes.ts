@@ -73,7 +73,7 @@ function judge(context: VerifyContext, registered: Nodes | undefined): CheckResu
       : [
           ...ready,
           failing(name, `the kubelet is ${node.version ?? 'of an unknown version'}, not ${version}`, {
-            hint: 'slipway apply delivers and restarts it',
+            hint: context.versionHint ?? 'slipway apply delivers and restarts it',
           }),
         ];
   });

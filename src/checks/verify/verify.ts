@@ -16,6 +16,8 @@ export interface VerifyContext {
   leftOut: readonly string[];
   /** Why these hosts are not the cluster of the state directory; undefined: they are. */
   identityProblem?: { message: string; hint?: string | undefined } | undefined;
+  /** The way to the version of the cluster file, where apply is none. */
+  versionHint?: string | undefined;
   /** Hosts that are not in `cluster` because they could not be read. */
   unread: readonly Unread[];
   /** By host name, as `states`. */

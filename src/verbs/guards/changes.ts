@@ -80,6 +80,9 @@ function kubeletChanges(context: Context): SlipwayError[] {
   ];
 }
 
+/** What to do instead of an apply that would be refused for its version; undefined: it would not. */
+export const versionHint = (context: Context): string | undefined => versionChanges(context)[0]?.hint;
+
 function wayOut({ version, wanted, mixed }: { version: string; wanted: string; mixed: boolean }): string {
   if (semver.gt(wanted, version))
     return `slipway upgrade --to ${wanted} takes the cluster there; to leave it as it is, write version: ${version} to the cluster file`;

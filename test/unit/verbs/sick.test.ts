@@ -4,9 +4,10 @@ import type { Context } from '../../../src/phases/context/context.ts';
 import { certificates } from '../../../src/verbs/certificates.ts';
 import { examine } from '../../../src/verbs/doctor.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
-import { status } from '../../../src/verbs/status.ts';
+import { status, type Problem } from '../../../src/verbs/status.ts';
 import { verify } from '../../../src/verbs/verify.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
+import { RUNNING_PROBE } from '../../../src/view/running.ts';
 import { scriptedHost } from '../../helpers/scripted-host.ts';
 import { contextOf } from '../phases/context.ts';
 import { installed } from '../phases/installed.ts';
@@ -64,4 +65,22 @@ describe('without a control plane that alone knows its address', () => {
     expect((await certificates(open)).certificates).toContainEqual(expect.objectContaining({ host: 'cp-1', name: 'etcd-peer' }));
     expect(JSON.stringify(await examine(open))).toContain('cp-1/log.txt');
   });
+});
+
+const problemsOf = async (...given: Parameters<typeof opened>): Promise<Problem[]> =>
+  (await status(opened(...given), { drift: false })).report.problems;
+
+test.each([
+  ['was only raised in the file', '1.36.3', /^slipway upgrade --to \S+ takes the cluster there/],
+  ['an upgrade did not come to', '1.38.0', /^an upgrade did not come to its end: slipway upgrade --to 1\.38\.0/],
+])('for a version that %s the way is said once, and is not apply', async (_, version, way) => {
+  const context = running({
+    'cp-1': {
+      [RUNNING_PROBE.name]: `runs kube-apiserver ${version}`,
+      [NODES_PROBE.name]: ['cp-1', 'w-1', 'w-2'].map((name) => `ready ${name} True\nversion ${name} v${version}`).join('\n'),
+    },
+    'w-1': { [RUNNING_PROBE.name]: 'runs kubelet 1.36.3' },
+  });
+  const ways = (await problemsOf(context)).filter(({ what }) => /kubelet is v|between the versions/.test(what));
+  expect(ways.map(({ next }) => next)).toEqual([expect.stringMatching(way)]);
 });
