@@ -10,6 +10,12 @@ import { CONTAINER_STATE } from './verify.ts';
 export const NAMESPACE_PREFIX = 'slipway-verify-';
 export const OBSERVER_LABEL = 'slipway.dev/verify';
 
+/** Seconds for making the trial's objects, and for each of the three steps that remove them. */
+const CREATION = 45;
+const DELETION = 20;
+/** Seconds that the observer's script may need to end when it was told to. */
+export const REMOVAL = 3 * DELETION + 10;
+
 /** The trial's other namespace: it asks for nothing of Pod Security, and gets what the cluster enforces everywhere. */
 export function unlabelledNamespace(namespace: string): string {
   return `${namespace}-unlabelled`;
@@ -39,7 +45,7 @@ export function observerScript({ namespace, observer, manifest, pods, work, pati
   const script = scriptOf('checks/observer', {
     ...{ KUBECTL, RUN, MANIFEST: manifest, NAMESPACE: namespace, UNLABELLED: unlabelledNamespace(namespace) },
     ...{ LABEL: OBSERVER_LABEL, OWNER: observerLabel(observer), STATE: CONTAINER_STATE, WORK: Object.keys(work) },
-    ...{ PATIENCE: patience, TAKEOVER: takeover },
+    ...{ PATIENCE: patience, TAKEOVER: takeover, CREATION, DELETION },
   });
   return `${sh`set -- ${pods.map((pod) => `pod/${pod}`)}`}
 s_work() { case $1 in\n${arms.join('')}esac; }\n${script}`;

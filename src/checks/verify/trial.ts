@@ -5,11 +5,20 @@ import { controlPlanes, isControlPlane, isNode, nodeAddress } from '../../compon
 import { isIPv4 } from '../../config/addresses.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Session } from '../../remote/runner.ts';
+import { nodesFrom } from '../../view/nodes.ts';
 import { freePort, hostPort } from './host-port.ts';
 import { TAKEOVER } from './leader.ts';
 import { outside, targetOf } from './outside.ts';
 import { someOf } from '../some-of.ts';
-import { callerScript, DNS_PATIENCE, NAMESPACE_PREFIX, observerLabel, observerScript, unlabelledNamespace } from './trial-script.ts';
+import {
+  callerScript,
+  DNS_PATIENCE,
+  NAMESPACE_PREFIX,
+  observerLabel,
+  observerScript,
+  REMOVAL,
+  unlabelledNamespace,
+} from './trial-script.ts';
 import type { Call, Trial, TrialPod, VerifyCheck, VerifyContext } from './verify.ts';
 
 /** Why there is no trial, where the check of the hosts says more. */
@@ -50,7 +59,9 @@ export async function tryOut(
     work: {},
   };
   if (alwaysPulls(context)) return { ...last, problem: PULLS };
-  for (const observer of controlPlanes(context.cluster)) {
+  // An API server that hangs costs minutes.
+  const silence = ({ name }: Host): number => (nodesFrom(context.states[name]) === undefined ? 1 : 0);
+  for (const observer of controlPlanes(context.cluster).toSorted((a, b) => silence(a) - silence(b))) {
     last = await tryFrom(context, { checks, namespace, observer });
     if (last.observer !== undefined || context.stop.aborted) return last;
   }
@@ -93,9 +104,13 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
   const sections = new Map<string, string[]>();
   let lines: string[] = [];
   let problem: string | undefined;
-  const [go, finished] = [gate(), gate()];
+  const [go, finished, ended] = [gate(), gate(), gate()];
   let session: Session | undefined;
-  const stop = (): void => session?.end();
+  let leaving: NodeJS.Timeout | undefined;
+  const stop = (): void => {
+    session?.end();
+    leaving ??= setTimeout(() => ended.open(), REMOVAL * 1000);
+  };
   const giveUp = setTimeout(
     () => {
       problem = `the trial on ${observer.name} does not come to an end`;
@@ -114,13 +129,10 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
         else lines.push(line);
       },
     });
-    const ended = session.done.then(
-      () => undefined,
-      (error: unknown) => void (problem ??= messageOf(error)),
-    );
+    void session.done.catch((error: unknown) => void (problem ??= messageOf(error))).then(() => ended.open());
     context.stop.addEventListener('abort', stop, { once: true });
     if (context.stop.aborted) stop();
-    await Promise.race([go.passed, ended]);
+    await Promise.race([go.passed, ended.passed]);
     const section = (name: string): string[] => sections.get(name) ?? [];
     const services = readServices(section('created'));
     const trial = { namespace, observer: observer.name, services };
@@ -146,7 +158,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
         outward: checks.includes(outside),
         everybody: checks.some(({ deep }) => deep),
       }),
-      Promise.race([finished.passed, ended]),
+      Promise.race([finished.passed, ended.passed]),
     ]);
     const work = Object.fromEntries(
       [...sections].filter(([name]) => name.startsWith('work ')).map(([name, text]) => [name.slice(5), text.join('\n')]),
@@ -157,9 +169,10 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
   } finally {
     clearTimeout(giveUp);
     context.stop.removeEventListener('abort', stop);
-    session?.end();
+    stop();
     // The objects are being deleted when the script has ended.
-    await session?.done.catch(() => undefined);
+    if (session) await ended.passed;
+    clearTimeout(leaving);
   }
 }
 

@@ -8,6 +8,9 @@
 # which is OWNER here. The positional parameters are the pods that are waited for, PATIENCE seconds, and the controllers have TAKEOVER seconds to see them. WORK are the names of what is done then,
 # side by side, by `s_work NAME`, which is defined ahead of it; `s_pods` are the pods that run. STATE is how a template tells why a container does not run.
 # RUN is our directory.
+#
+# The objects are made within CREATION seconds and one for each pod, and each deletion has DELETION seconds:
+# --request-timeout limits one request, and kubectl makes several for each object.
 
 exec 3<&0 2>&1
 mkdir -p -m 0700 "$RUN"
@@ -15,16 +18,16 @@ exec 9>>"$RUN/verify.lock"
 flock -w 60 9 || { echo '@problem another verification runs on this host'; exit 0; }
 s_d=$(mktemp -d "$RUN/verify.XXXXXX") || exit 1
 s_made=
-s_ours() { $KUBECTL -n "$NAMESPACE" "$@"; }
+s_delete() { timeout -s KILL "$DELETION" $KUBECTL delete "$@" --wait=false; }
 s_clean() {
   trap '' HUP INT TERM PIPE
   for s_j in $s_jobs; do s_child "$s_j" && kill "$s_j"; done 2>/dev/null
   if [ -n "$s_made" ]; then
     # A pod whose kubelet is away would stay for ever.
-    s_ours delete pods -l 'app in (echo,privileged)' --field-selector=status.phase!=Running --force --grace-period=0 --wait=false --request-timeout=20s
+    s_delete -n "$NAMESPACE" pods -l 'app in (echo,privileged)' --field-selector=status.phase!=Running --force --grace-period=0
     # Not left to its namespace's end, for which somebody who drains its node would have to wait.
-    s_ours delete pods -l app=privileged --wait=false --request-timeout=20s
-    $KUBECTL delete -f "$s_d/manifest.yaml" --ignore-not-found --wait=false --request-timeout=20s
+    s_delete -n "$NAMESPACE" pods -l app=privileged
+    s_delete -f "$s_d/manifest.yaml" --ignore-not-found
   fi >/dev/null 2>&1
   rm -rf "$s_d"
 }
@@ -41,7 +44,7 @@ s_run() { "$@" </dev/null 9>&- & s_p=$!; s_jobs="$s_jobs $s_p"; wait "$s_p"; }
 
 printf '%s\n' "$MANIFEST" >"$s_d/manifest.yaml"
 s_made=yes
-s_run $KUBECTL create --validate=false -f "$s_d/manifest.yaml" --request-timeout=20s \
+s_run timeout $(($CREATION + $#)) $KUBECTL create --validate=false -f "$s_d/manifest.yaml" --request-timeout=20s \
   -o go-template='{{.kind}} {{.metadata.name}}{{with .spec}}{{with .clusterIP}} {{.}}{{end}}{{end}}{{"\n"}}' >"$s_d/created" 2>&1
 s_code=$?
 echo '@created'; cat "$s_d/created"

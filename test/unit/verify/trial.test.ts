@@ -4,14 +4,17 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { execa } from 'execa';
 import { someOf } from '../../../src/checks/some-of.ts';
-import { parseCall, readPods } from '../../../src/checks/verify/trial.ts';
+import { parseCall, readPods, tryOut } from '../../../src/checks/verify/trial.ts';
 import type { TrialPod } from '../../../src/checks/verify/verify.ts';
 import { callerScript, observerLabel, observerScript } from '../../../src/checks/verify/trial-script.ts';
-import { RUN } from '../../../src/engine/state.ts';
+import { emptyState, RUN } from '../../../src/engine/state.ts';
 import { KUBECTL } from '../../../src/components/topology.ts';
+import { scriptedHost } from '../../helpers/scripted-host.ts';
+import { clusterOf } from '../preflight/hosts.ts';
+import { context } from './situation.ts';
 
 const run = (file: string) => execa('sh', ['-c', `(eval "$(cat ${file})")`], { reject: false, stdin: 'pipe' });
 type Running = ReturnType<typeof run>;
@@ -220,7 +223,7 @@ describe('the script that holds the trial’s namespace', () => {
   afterEach(() => rm(directory, { recursive: true, force: true }));
 
   /** Runs the script itself, with a kubectl that writes down what it is asked for. */
-  async function start(kubectl: string, work: Record<string, string> = {}): Promise<{ script: Running }> {
+  async function start(kubectl: string, work: Record<string, string> = {}, change = (text: string) => text): Promise<{ script: Running }> {
     await writeFile(join(directory, 'kubectl'), `#!/bin/sh\nprintf '%s\\n' "$*" >>${directory}/calls\n${kubectl}\n`, { mode: 0o755 });
     await writeFile(join(directory, 'calls'), '');
     const script = observerScript({
@@ -234,7 +237,7 @@ describe('the script that holds the trial’s namespace', () => {
     })
       .replaceAll(KUBECTL, join(directory, 'kubectl'))
       .replaceAll(RUN, join(directory, 'run'));
-    await writeFile(join(directory, 'script'), script);
+    await writeFile(join(directory, 'script'), change(script));
     // In an object: as a promise itself, it would be awaited.
     return { script: run(join(directory, 'script')) };
   }
@@ -290,6 +293,13 @@ describe('the script that holds the trial’s namespace', () => {
     expect(await leftFiles()).toEqual([]);
   });
 
+  test('comes to its end when the API server hangs', async () => {
+    const { script } = await start('exec sleep 600', {}, (text) => text.replaceAll(/\b(CREATION|DELETION)='?\d+'?/g, '$1=1'));
+    await untilOutput(script, '@problem the objects of the trial could not be made');
+    await script;
+    expect(await changes()).toEqual(['create', 'delete', 'delete', 'delete']);
+  }, 20_000);
+
   test('makes nothing when another verification runs on the host', async () => {
     const { script: first } = await start(working);
     await untilOutput(first, '@finished');
@@ -301,4 +311,24 @@ describe('the script that holds the trial’s namespace', () => {
     first.stdin.end();
     await first;
   });
+});
+
+test('the trial is made first where the API has answered, and no host that hangs is waited for for ever', async () => {
+  const fresh = clusterOf();
+  const cluster = { ...fresh, hosts: fresh.hosts.map((host) => ({ ...host, roles: fresh.hosts[0]!.roles })) };
+  const states = { 'w-2': { ...emptyState, probes: { nodes: 'ready w-2 True' } } };
+  const tried: string[] = [];
+  const runner = async (host: string) => {
+    tried.push(host);
+    return { ...scriptedHost(host), open: () => ({ writeLine: () => {}, end: () => {}, done: new Promise<never>(() => {}) }) };
+  };
+  jest.useFakeTimers();
+  try {
+    const trying = tryOut(context({ cluster, states, runner }), { checks: [], suffix: 'abc' });
+    await jest.runAllTimersAsync();
+    expect(tried).toEqual(['w-2', 'cp-1', 'w-1']);
+    expect((await trying).problem).toBe('the trial on w-1 does not come to an end');
+  } finally {
+    jest.useRealTimers();
+  }
 });
