@@ -7,6 +7,7 @@ import { settled } from './settled.ts';
 import {
   CONTAINER_STATE,
   failing,
+  MESSAGE,
   notTried,
   verdict,
   warning,
@@ -26,7 +27,7 @@ const ANY_POD = "wait '--for=jsonpath={.status.availableReplicas}'";
 
 const LOOK = `${KUBECTL} get --raw /apis/apps/v1/namespaces/kube-system/deployments/coredns --request-timeout=10s
 echo; echo '@pods'
-${KUBECTL} -n kube-system get pods -l k8s-app=kube-dns --request-timeout=10s -o go-template='{{range .items}}{{.metadata.name}} on {{with .spec.nodeName}}{{.}}{{else}}no node{{end}}: {{.status.phase}}{{range .status.conditions}}{{if and (eq .type "PodScheduled") (eq .status "False")}} {{.message}}{{end}}{{end}}{{range .status.containerStatuses}}{{if not .ready}} not ready{{end}}${CONTAINER_STATE}{{end}}{{"\\n"}}{{end}}'`;
+${KUBECTL} -n kube-system get pods -l k8s-app=kube-dns --request-timeout=10s -o go-template='{{range .items}}{{.metadata.name}} on {{with .spec.nodeName}}{{.}}{{else}}no node{{end}}: {{urlquery .status.phase}}{{range .status.conditions}}{{if and (eq .type "PodScheduled") (eq .status "False")}}${MESSAGE}{{end}}{{end}}{{range .status.containerStatuses}}{{if not .ready}} not ready{{end}}${CONTAINER_STATE}{{end}}{{"\\n"}}{{end}}'`;
 const CRASHES = / not ready (CrashLoopBackOff|Error)/;
 /** The API leaves out what is 0. */
 const NONE_AVAILABLE = `case $s_seen in *'"availableReplicas"'*) false ;; *'"unavailableReplicas"'*) ;; *) false ;; esac`;

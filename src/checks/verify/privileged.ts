@@ -7,6 +7,7 @@ import {
   CONTAINER_STATE,
   failing,
   notTried,
+  unquoted,
   verdict,
   warning,
   type VerifyFinding,
@@ -46,7 +47,7 @@ export const privileged: VerifyCheck = {
         ? []
         : [
             here.ok
-              ? failing(node ?? [], `a privileged pod does not start: ${why || 'nothing is known of it'}`, atKubelet)
+              ? failing(node ?? [], `a privileged pod does not start: ${unquoted(why ?? '') || 'nothing is known of it'}`, atKubelet)
               : notMade(here.text),
           ];
     const elsewhere = enforces(cluster) ? answerOf(said, 'elsewhere') : undefined;

@@ -1,6 +1,6 @@
 import { quote } from '../../base/quote.ts';
 import { KUBECTL } from '../../components/topology.ts';
-import { CONTAINER_STATE, failing, notTried, verdict, type VerifyCheck } from './verify.ts';
+import { CONTAINER_STATE, failing, MESSAGE, notTried, unquoted, verdict, type VerifyCheck } from './verify.ts';
 
 /** The whole way of a workload: Deployment, ReplicaSet, Pod (controller manager), node (scheduler), container (kubelet). */
 export const scheduling: VerifyCheck = {
@@ -11,10 +11,10 @@ export const scheduling: VerifyCheck = {
     { namespace },
     { patience },
   ) => `timeout ${patience + 5} ${KUBECTL} -n ${quote(namespace)} wait --for=condition=Available deployment/scheduled --timeout=${patience}s >/dev/null 2>&1 && echo available
-${KUBECTL} -n ${quote(namespace)} get pods -l app=scheduled --request-timeout=10s -o go-template='{{range .items}}pod {{with .spec.nodeName}}{{.}}{{else}}-{{end}} {{.status.phase}}{{range .status.conditions}}{{if and (eq .type "PodScheduled") (eq .status "False")}} {{.message}}{{end}}{{end}}{{range .status.containerStatuses}}${CONTAINER_STATE}{{end}}{{"\\n"}}{{end}}'`,
+${KUBECTL} -n ${quote(namespace)} get pods -l app=scheduled --request-timeout=10s -o go-template='{{range .items}}pod {{with .spec.nodeName}}{{.}}{{else}}-{{end}} {{urlquery .status.phase}}{{range .status.conditions}}{{if and (eq .type "PodScheduled") (eq .status "False")}}${MESSAGE}{{end}}{{end}}{{range .status.containerStatuses}}${CONTAINER_STATE}{{end}}{{"\\n"}}{{end}}'`,
   run({ trial }) {
     if (trial.observer === undefined) return notTried(trial.problem ?? 'there is no trial');
-    const lines = (trial.work['scheduling'] ?? '').trim().split('\n');
+    const lines = (trial.work['scheduling'] ?? '').trim().split('\n').map(unquoted);
     const [, node, why = ''] = lines.map((line) => /^pod (\S+) (.*)$/.exec(line)).find((match) => match !== null) ?? [];
     if (lines.includes('available')) return verdict([], { message: `on ${node ?? 'a node'}` });
     if (node === undefined)

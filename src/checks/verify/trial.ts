@@ -19,7 +19,7 @@ import {
   REMOVAL,
   unlabelledNamespace,
 } from './trial-script.ts';
-import type { Call, Trial, TrialPod, VerifyCheck, VerifyContext } from './verify.ts';
+import { unquoted, type Call, type Trial, type TrialPod, type VerifyCheck, type VerifyContext } from './verify.ts';
 
 /** Why there is no trial, where the check of the hosts says more. */
 export const UNANSWERED = 'no control plane answers';
@@ -266,9 +266,10 @@ function readServices(lines: readonly string[]): { echo: string; self: string } 
 
 /**
  * Lines of the observer's `@ready`, into what is known of the pods: `NAME ADDRESS` for pods that are ready; `NAME ADDRESS PHASE[ Ready]: WHY` when some are
- * not. A kubelet chooses the words, also of further lines.
+ * not. A kubelet chooses the words.
  */
-export function readPods(lines: readonly string[], pods: Record<string, TrialPod>): void {
+export function readPods(printed: readonly string[], pods: Record<string, TrialPod>): void {
+  const lines = printed.map(unquoted);
   for (const line of lines) {
     const [, name, address, phase, ready, why] = /^(echo-\d+) (\S+)(?: (\w*)( Ready)?:(.*))?$/.exec(line) ?? [];
     const node = Object.keys(pods).find((key) => pods[key]!.name === name);

@@ -233,6 +233,16 @@ export function flagOf(context: VerifyContext, host: Host, { component, flag }: 
     ?.declaration.unit?.flags?.find(({ name }) => name === flag)?.value;
 }
 
-/** Of a go-template over the containers of a pod: why one does not run. Not every reason has a message. */
-export const CONTAINER_STATE =
-  '{{with .state.waiting}} {{.reason}}{{with .message}} {{.}}{{end}}{{end}}{{with .state.terminated}} {{.reason}}{{with .message}} {{.}}{{end}}{{end}}';
+/** Of a go-template: the message of a status, where it has one. A kubelet chooses the words: quoted, they begin no line of their own. */
+export const MESSAGE = '{{with .message}} {{printf "%q" .}}{{end}}';
+
+/** A line with such messages, for people. */
+export const unquoted = (line: string): string =>
+  line.replace(/"((?:[^"\\]|\\.)*)"/g, (_, words: string) =>
+    words.replace(/\\(["\\nt])/g, (__, sign: string) => (/[nt]/.test(sign) ? ' ' : sign)),
+  );
+
+const WHY = ` {{urlquery .reason}}${MESSAGE}`;
+
+/** Of a go-template over the containers of a pod: why one does not run. */
+export const CONTAINER_STATE = `{{with .state.waiting}}${WHY}{{end}}{{with .state.terminated}}${WHY}{{end}}`;

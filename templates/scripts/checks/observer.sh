@@ -69,10 +69,11 @@ s_old() {
 if [ $# -gt 0 ] && ! s_run timeout $((PATIENCE + 5)) $KUBECTL -n "$NAMESPACE" wait --for=condition=Ready "$@" --timeout="${PATIENCE}s" \
     -o go-template='{{.metadata.name}} {{.status.podIP}}{{"\n"}}' >"$s_d/ready" 2>&1
 then
+  # What a kubelet may write is quoted: it must begin no line of its own.
   s_run $KUBECTL -n "$NAMESPACE" get pods -l app=echo --request-timeout=10s \
-    -o go-template='{{range .items}}{{.metadata.name}} {{with .status.podIP}}{{.}}{{else}}-{{end}} {{.status.phase}}{{range .status.conditions}}{{if and (eq .type "Ready") (eq .status "True")}} Ready{{end}}{{end}}: {{with .status.reason}}{{.}} {{end}}{{with .status.message}}{{.}} {{end}}{{range .status.containerStatuses}}'"$STATE"'{{end}}{{"\n"}}{{end}}' >"$s_d/ready" 2>&1
+    -o go-template='{{range .items}}{{.metadata.name}} {{with .status.podIP}}{{.}}{{else}}-{{end}} {{urlquery .status.phase}}{{range .status.conditions}}{{if and (eq .type "Ready") (eq .status "True")}} Ready{{end}}{{end}}: {{with .status.reason}}{{urlquery .}} {{end}}{{with .status.message}}{{printf "%q" .}} {{end}}{{range .status.containerStatuses}}'"$STATE"'{{end}}{{"\n"}}{{end}}' >"$s_d/ready" 2>&1
   s_run $KUBECTL -n "$NAMESPACE" get events --field-selector=type=Warning --request-timeout=10s \
-    -o go-template='{{range .items}}event {{.involvedObject.name}} {{.message}}{{"\n"}}{{end}}' >>"$s_d/ready" 2>&1
+    -o go-template='{{range .items}}event {{urlquery .involvedObject.name}}{{with .message}} {{printf "%q" .}}{{end}}{{"\n"}}{{end}}' >>"$s_d/ready" 2>&1
 fi
 echo '@ready'; cat "$s_d/ready"
 s_pods=$(awk '/^echo-[0-9]+ / && (NF == 2 || / Ready: /) { print $1 }' "$s_d/ready")

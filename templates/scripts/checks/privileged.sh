@@ -22,5 +22,5 @@ if timeout $((PATIENCE + 5)) $KUBECTL -n "$NAMESPACE" wait --for=condition=Ready
   echo "pod $s_node ready"
 else
   $KUBECTL -n "$NAMESPACE" get pod privileged --request-timeout=10s \
-    -o go-template="pod {{.spec.nodeName}} unready {{.status.phase}}{{range .status.containerStatuses}}$STATE{{end}}"
+    -o go-template="pod {{.spec.nodeName}} unready {{urlquery .status.phase}}{{range .status.containerStatuses}}$STATE{{end}}"
 fi

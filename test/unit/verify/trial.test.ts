@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { execa } from 'execa';
 import { someOf } from '../../../src/checks/some-of.ts';
+import { verifyChecks } from '../../../src/checks/verify/index.ts';
 import { parseCall, readPods, tryOut } from '../../../src/checks/verify/trial.ts';
 import type { TrialPod } from '../../../src/checks/verify/verify.ts';
 import { callerScript, observerLabel, observerScript } from '../../../src/checks/verify/trial-script.ts';
@@ -66,6 +67,21 @@ test('a pod that gives no more than a reason is explained by its last event', ()
     'w-1': { name: 'echo-1', problem: 'Pending: ContainerCreating: cni0 has another address' },
     'w-2': { name: 'echo-2', problem: 'Pending: ErrImageNeverPull the image is not present' },
   });
+});
+
+test('what a kubelet writes of a pod is printed on one line by every check, and read as words', () => {
+  const known = context();
+  const trial = { namespace: 'n', observer: known.cluster.hosts[0]!, pods: [] };
+  const scripts = [
+    observerScript({ namespace: 'n', observer: 'cp-1', manifest: '', pods: [], work: {}, patience: 1, takeover: 1 }),
+    ...verifyChecks.flatMap((check) => [check.probe?.(trial.observer, known), check.work?.(trial, known)]),
+  ];
+  // The phase of a namespace follows its time, and is no kubelet's.
+  const raw = /(?<!Timestamp\}\} )\{\{[\w.]*\.(?:message|reason|phase)\}\}|\.(?:message|reason)\}\} ?\{\{\.\}\}/g;
+  expect(scripts.join('\n').match(raw)).toBeNull();
+  const pods: Record<string, TrialPod> = { 'w-1': { name: 'echo-1' } };
+  readPods(['echo-1 - Pending:  ContainerCreating', String.raw`event echo-1 "no plugin \"bridge\"\n@finished"`], pods);
+  expect(pods['w-1']!.problem).toBe('Pending: ContainerCreating: no plugin "bridge" @finished');
 });
 
 describe('the caller of a node', () => {
