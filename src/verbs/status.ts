@@ -1,5 +1,6 @@
 import { supportEnds } from '../artifacts/catalogue.ts';
 import type { SlipwayError } from '../base/errors.ts';
+import { NO_QUORUM } from '../checks/verify/etcd.ts';
 import { asFarAsKnown, declarations } from '../components/declare.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Gathered } from '../engine/pipeline.ts';
@@ -136,7 +137,8 @@ async function problemsOf(
   const wayOut = versionHint(context);
   const isTold = wayOut !== undefined && found.some(({ next }) => next === wayOut);
   return [
-    ...found.filter(({ severity }) => severity === 'error'),
+    ...found.filter(({ what }) => what === NO_QUORUM),
+    ...found.filter(({ severity, what }) => severity === 'error' && what !== NO_QUORUM),
     ...found.filter(({ severity }) => severity === 'warning'),
     ...(versions.running.length > 1 && !isTold
       ? [warned([], `it is between the versions ${versions.running.join(' and ')}`, `slipway upgrade --to ${newest!}`)]

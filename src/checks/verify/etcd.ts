@@ -10,6 +10,9 @@ import { count, failing, list, verdict, warning, type CheckContext, type VerifyF
 /** Of the quota; when it is used up etcd takes no more writes. */
 const FULL = 0.8;
 
+/** The cause of much else. */
+export const NO_QUORUM = 'etcd has no quorum';
+
 const membersSchema = z.object({
   members: z.array(z.object({ name: z.string().optional(), peerURLs: z.array(z.string()), isLearner: z.boolean().optional() })),
 });
@@ -56,6 +59,7 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
     // What either says of its members and its leader would send the operator to mend the other.
     const split = splitOf(views.map(({ host, members }) => ({ by: host, peerUrls: members.flatMap(({ peerURLs }) => peerURLs) })));
     const findings = [
+      ...(views.length === 0 ? quorumFindings(context) : []),
       ...healthFindings(context, 'etcd', hosts),
       ...(split
         ? [failing([], split.message, { hint: split.hint })]
@@ -75,6 +79,15 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
 
 /** Identifiers have 64 bits, more than a number of JavaScript can hold. */
 const withWholeIds = (json: string): string => json.replace(/":(\d{15,})/g, '":"$1"');
+
+/** Without a quorum etcd lists no members; those that run say why they are not well (etcd, server/etcdserver/api/etcdhttp/health.go). */
+function quorumFindings(context: CheckContext): VerifyFinding[] {
+  const saying = (words: RegExp): Host | undefined => etcdMembers(context.cluster).find((host) => words.test(context.seen(host) ?? ''));
+  const left = saying(/RAFT NO LEADER/);
+  if (left === undefined || saying(/^HTTP 200/)) return [];
+  const hint = `bring members back until more than half of them run and reach each other on port 2380; only if they are gone for good: slipway restore --from-member ${left.name}`;
+  return [failing([], NO_QUORUM, { hint })];
+}
 
 function memberFindings(context: CheckContext, views: readonly { host: Host; members: Members }[]): VerifyFinding[] {
   const silent = context.unread.map(({ host }) => host).filter(isEtcdMember);
