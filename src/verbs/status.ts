@@ -1,6 +1,7 @@
 import { supportEnds } from '../artifacts/catalogue.ts';
 import type { SlipwayError } from '../base/errors.ts';
 import { NO_QUORUM } from '../checks/verify/etcd.ts';
+import type { Answer } from '../checks/verify/index.ts';
 import { asFarAsKnown, declarations } from '../components/declare.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Gathered } from '../engine/pipeline.ts';
@@ -139,6 +140,7 @@ async function problemsOf(
   return [
     ...found.filter(({ what }) => what === NO_QUORUM),
     ...found.filter(({ severity, what }) => severity === 'error' && what !== NO_QUORUM),
+    ...unknownIn(answers),
     ...found.filter(({ severity }) => severity === 'warning'),
     ...(versions.running.length > 1 && !isTold
       ? [warned([], `it is between the versions ${versions.running.join(' and ')}`, `slipway upgrade --to ${newest!}`)]
@@ -165,6 +167,14 @@ async function problemsOf(
       : []),
     ...(backups?.failed ? [warned([backups.failed.host], 'the last scheduled backup failed', 'slipway verify tells more')] : []),
   ];
+}
+
+/** What could not be looked at has not passed; where something else fails, that is the cause. */
+function unknownIn(answers: readonly Answer[]): Problem[] {
+  if (answers.some(({ ok }) => ok === 'fail')) return [];
+  return answers
+    .filter(({ ok }) => ok === 'untried')
+    .map(({ id, message }) => ({ severity: 'error', hosts: [], what: `the check ${id} was ${message}`, next: 'slipway verify' }));
 }
 
 const DAY = 86_400_000;

@@ -3,7 +3,7 @@ import type { ComponentVersions } from '../artifacts/catalogue.ts';
 import { SlipwayError, SlipwayErrors } from '../base/errors.ts';
 import { checkCode } from '../checks/check.ts';
 import { glance, quickVerify, verify as everyCheck, type Answer, type VerifyOptions } from '../checks/verify/index.ts';
-import type { VerifyContext } from '../checks/verify/verify.ts';
+import { COMING_UP, type VerifyContext } from '../checks/verify/verify.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
 import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
 import { registeredNodes } from '../view/nodes.ts';
@@ -12,8 +12,6 @@ import { versionHint } from './guards/changes.ts';
 import { identityProblem } from './guards/identity.ts';
 import type { OpenCluster } from './open/cluster.ts';
 
-/** Seconds that a cluster which was just installed, or a host that has just booted, may need until everything runs. */
-const COMING_UP = 90;
 /** Seconds for a cluster that is said to run. */
 const PATIENCE = 10;
 

@@ -3,6 +3,7 @@ import { scriptOf } from '../../base/scripts.ts';
 import { hasLostData } from '../../view/members.ts';
 import { hintFor, lastWords, relevantLines } from './unit-log.ts';
 import {
+  COMING_UP,
   count,
   declared,
   failing,
@@ -103,6 +104,12 @@ function state({ active, sub, result, restarts }: Unit, more: number): string | 
   return `is ${active}${result && result !== 'success' ? ` (${result})` : ''}`;
 }
 
+/** Restarts from which a unit that is starting once more is taken to be in a loop. */
+const LOOP = 3;
+
+/** After a boot daemons end until what they need is there. */
+const hasJustBooted = ({ facts }: VerifyContext, { name }: Host): boolean => (facts[name]?.uptime ?? Infinity) < COMING_UP;
+
 function fromStates(context: VerifyContext): CheckResult {
   const findings = context.cluster.hosts.flatMap((host) =>
     unitsOf(context, host).flatMap((name) => {
@@ -114,6 +121,10 @@ function fromStates(context: VerifyContext): CheckResult {
           failing(host.name, `etcd had data there, and has none`, {
             hint: 'mount their disk: etcd starts then by itself; slipway apply tells more',
           }),
+        ];
+      if (unit.active === 'activating' && unit.restarts >= LOOP && !hasJustBooted(context, host))
+        return [
+          failing(host.name, `${name} ends again and again (${count(unit.restarts, 'restart')})`, { hint: 'slipway verify shows its log' }),
         ];
       if (unit.active === 'activating')
         return [

@@ -8,6 +8,9 @@ import { declarations, type Declared } from '../../components/declare.ts';
 import type { Inventory } from '../../pki/types.ts';
 import type { Runner } from '../../remote/runner.ts';
 
+/** Seconds that a cluster which was just installed, or a host that has just booted, may need until everything runs. */
+export const COMING_UP = 90;
+
 /** What a verification starts from. */
 export interface VerifyContext {
   /** Normalised: every host has its final name and private address. */

@@ -92,3 +92,15 @@ test('a lost quorum is named before all that goes with it, and a restore as the 
     next: expect.stringMatching(/^bring members back .*only if they are gone for good: slipway restore --from-member cp-1$/),
   });
 });
+
+test('a cluster is not well while nothing is known of its nodes', async () => {
+  const flannel = 'FLANNEL_SUBNET=10.244.0.1/24\n@routes\n@device\n7: flannel.1: <BROADCAST,MULTICAST,UP,LOWER_UP> mtu 1450\n@fdb';
+  const errorsOf = async ({ cluster, ...rest }: Context): Promise<string[]> => {
+    const problems = await problemsOf({ ...rest, cluster: { ...cluster, hosts: cluster.hosts.slice(0, 1) } }, { flannel });
+    return problems.flatMap(({ severity, what }) => (severity === 'error' ? [what] : []));
+  };
+  expect(await errorsOf(running())).toEqual([]);
+  expect(await errorsOf(running({ 'cp-1': { [NODES_PROBE.name]: '' } }))).toEqual([
+    'the check nodes was not tried: no API server tells about its nodes',
+  ]);
+});

@@ -637,6 +637,20 @@ describe('the quick look', () => {
     });
   });
 
+  test.each([
+    [0, 1000, 'warn w-1: kubelet.service is still starting'],
+    [40, 30, 'warn w-1: kubelet.service is still starting'],
+    [40, 1000, 'fail w-1: kubelet.service ends again and again (40 restarts)'],
+  ])('of a unit that starts after %i restarts, %i s after a boot: %s', (restarts, uptime, said) => {
+    const { units } = states['w-1'];
+    const starting = {
+      ...states['w-1'],
+      units: { ...units, 'kubelet.service': { ...units['kubelet.service']!, active: 'activating', restarts } },
+    };
+    const { facts } = context();
+    expect(quick({ states: { ...states, 'w-1': starting }, facts: { ...facts, 'w-1': { ...facts['w-1']!, uptime } } })['units']).toBe(said);
+  });
+
   test('fails when a unit is down, the API is silent, or a node is not Ready', () => {
     const down = {
       ...states['w-1'],
