@@ -1,5 +1,6 @@
 import { supportEnds } from '../artifacts/catalogue.ts';
 import type { SlipwayError } from '../base/errors.ts';
+import { certificates, firstEndOn, SOON } from '../checks/verify/certificates.ts';
 import { NO_QUORUM } from '../checks/verify/etcd.ts';
 import type { Answer } from '../checks/verify/index.ts';
 import { asFarAsKnown, declarations } from '../components/declare.ts';
@@ -95,51 +96,59 @@ export async function status(open: OpenCluster, { drift }: { drift: boolean }): 
   const problem = identityProblem(gathered.context, { directory: open.state.directory });
   warnOfStrays(gathered.context, open);
   const debts = await readDebts(open.state.directory);
-  const known = everythingOf(
+  const read = everythingOf(
     gathered,
     open.cluster.hosts.map(({ name }) => debts[name]),
   );
-  const problems = await problemsOf(open, { context: gathered.context, problem, known });
+  const answers = isInstalled(read) ? await lookAt(open, { context: gathered.context, problem }) : [];
+  open.stop.throwIfAborted();
+  const known = withHeldCertificates(read, answers);
+  const problems = problemsOf(known, { context: gathered.context, problem, answers });
   const told = problem ? { problem: { code: problem.code, message: problem.message, hint: problem.hint } } : {};
   const ok = !problems.some(({ severity }) => severity === 'error');
   return { report: { ...known, ok, problems, ...told, ...comparison }, problem, comparison };
 }
 
-/** Days before its end at which a certificate is worth a word. */
-const SOON = 30;
+const isInstalled = ({ hosts }: Known): boolean => hosts.some(({ units }) => units.some(({ active }) => active !== 'not installed'));
+
+/** What hosts have counts: the state directory knows what was issued, and nothing of what kubelets have renewed. */
+function withHeldCertificates(known: Known, answers: readonly Answer[]): Known {
+  const answer = answers.find(({ id }) => id === certificates.id);
+  const hosts = known.hosts.map((host) => {
+    const first = answer && firstEndOn(answer, host.name);
+    return first === undefined ? host : { ...host, ...certificateStatus(first, Date.parse(known.time)) };
+  });
+  return { ...known, hosts };
+}
 
 /** What the daemons say of themselves, and what else is known to be wrong. */
-async function problemsOf(
-  open: OpenCluster,
-  { context, problem, known }: { context: Context; problem: SlipwayError | undefined; known: Known },
-): Promise<Problem[]> {
-  const { hosts, versions, time, backups } = known;
+function problemsOf(
+  known: Known,
+  { context, problem, answers }: { context: Context; problem: SlipwayError | undefined; answers: readonly Answer[] },
+): Problem[] {
+  const { hosts, versions, backups } = known;
   const silent = hosts.flatMap(({ name, error }): Problem[] =>
     error === undefined
       ? []
       : [{ severity: 'error', hosts: [name], what: error.message, ...(error.hint === undefined ? {} : { next: error.hint }) }],
   );
-  if (!hosts.some(({ units }) => units.some(({ active }) => active !== 'not installed')))
-    return [...silent, { severity: 'error', hosts: [], what: 'nothing is installed yet', next: 'slipway apply' }];
-  const answers = await lookAt(open, { context, problem });
-  open.stop.throwIfAborted();
-  const found = answers.flatMap(({ findings = [] }) =>
-    findings.map(({ ok, hosts: where, what, hint }) => ({
-      severity: ok === 'fail' ? ('error' as const) : ('warning' as const),
-      hosts: [...where],
-      what,
-      ...(hint === undefined ? {} : { next: hint }),
-    })),
-  );
+  if (!isInstalled(known)) return [...silent, { severity: 'error', hosts: [], what: 'nothing is installed yet', next: 'slipway apply' }];
+  const ending = certificateProblems(answers.filter(({ id }) => id === certificates.id).flatMap(problemsIn));
+  const found = [...answers.filter(({ id }) => id !== certificates.id).flatMap(problemsIn), ...ending];
+  // With the keys of another cluster nothing is to be renewed or restored.
+  const causes = [
+    ...found.filter(({ what }) => what === problem?.message),
+    ...ending.filter(({ severity }) => severity === 'error'),
+    ...found.filter(({ what }) => what === NO_QUORUM),
+  ];
   const warned = (where: string[], what: string, next: string): Problem => ({ severity: 'warning', hosts: where, what, next });
-  const ending = hosts.filter(({ firstCertificateEnds: ends }) => ends !== undefined && Date.parse(ends) - Date.parse(time) < SOON * DAY);
   const owed = hosts.filter((host) => host.owed !== undefined);
   const newest = versions.running.at(-1);
   const wayOut = versionHint(context);
   const isTold = wayOut !== undefined && found.some(({ next }) => next === wayOut);
   return [
-    ...found.filter(({ what }) => what === NO_QUORUM),
-    ...found.filter(({ severity, what }) => severity === 'error' && what !== NO_QUORUM),
+    ...causes,
+    ...found.filter((one) => one.severity === 'error' && !causes.includes(one)),
     ...unknownIn(answers),
     ...found.filter(({ severity }) => severity === 'warning'),
     ...(versions.running.length > 1 && !isTold
@@ -156,17 +165,31 @@ async function problemsOf(
           ),
         ]
       : []),
-    ...(ending.length > 0
-      ? [
-          warned(
-            ending.map(({ name }) => name),
-            `a certificate ends within ${SOON} days`,
-            'slipway certs renew',
-          ),
-        ]
-      : []),
     ...(backups?.failed ? [warned([backups.failed.host], 'the last scheduled backup failed', 'slipway verify tells more')] : []),
   ];
+}
+
+const problemsIn = ({ findings = [] }: Answer): Problem[] =>
+  findings.map(({ ok, hosts, what, hint }) => ({
+    severity: ok === 'fail' ? 'error' : 'warning',
+    hosts: [...hosts],
+    what,
+    ...(hint === undefined ? {} : { next: hint }),
+  }));
+
+/** Those of hosts are many, and end together: they are said once for each way to new ones. */
+function certificateProblems(each: readonly Problem[]): Problem[] {
+  const together = new Map<string, Problem>();
+  for (const problem of each.filter(({ hosts }) => hosts.length > 0)) {
+    const key = `${problem.severity} ${problem.next}`;
+    const hosts = [...new Set([...(together.get(key)?.hosts ?? []), ...problem.hosts])];
+    together.set(key, {
+      ...problem,
+      hosts,
+      what: problem.severity === 'error' ? 'a certificate has expired' : `a certificate ends within ${SOON} days`,
+    });
+  }
+  return [...each.filter(({ hosts }) => hosts.length === 0), ...together.values()];
 }
 
 /** What could not be looked at has not passed; where something else fails, that is the cause. */
@@ -250,13 +273,19 @@ function ownStatus(context: Context, host: Host): OwnStatus {
   const ends = declared.flatMap(({ declaration: { certificates = [] } }) =>
     certificates.flatMap(({ name }) => inventory.certificates[`${host.name}/${name}`]?.notAfter ?? []),
   );
-  const first = ends.length > 0 ? Math.min(...ends) : undefined;
   return {
     versions: runningOn({ states }, host.name).versions,
     units,
     summary: `${units.filter(({ active }) => active === 'active').length}/${units.length} active`,
-    certificates: first === undefined ? 'none issued' : `${Math.floor((first - now) / DAY)} days left`,
-    firstCertificateEnds: first === undefined ? undefined : new Date(first).toISOString(),
+    ...certificateStatus(ends.length > 0 ? Math.min(...ends) : undefined, now),
+  };
+}
+
+function certificateStatus(first: number | undefined, now: number): Pick<HostStatus, 'certificates' | 'firstCertificateEnds'> {
+  if (first === undefined) return { certificates: 'none issued', firstCertificateEnds: undefined };
+  return {
+    certificates: first <= now ? 'expired' : `${Math.floor((first - now) / DAY)} days left`,
+    firstCertificateEnds: new Date(first).toISOString(),
   };
 }
 

@@ -10,13 +10,14 @@ import {
   verdict,
   warning,
   type CheckContext,
+  type CheckResult,
   type VerifyFinding,
   type VerifyCheck,
   type VerifyContext,
 } from './verify.ts';
 
 /** Days left under which somebody should know. */
-const SOON = 30;
+export const SOON = 30;
 const DAY = 24 * 60 * 60 * 1000;
 
 interface Ending {
@@ -63,6 +64,13 @@ export const certificates: VerifyCheck = {
   },
 };
 
+/** When the first certificate of a host ends, by the answer of this check; undefined: none was seen there. */
+export function firstEndOn({ data }: CheckResult, host: string): number | undefined {
+  const { certificates: all = [] } = (data ?? {}) as { certificates?: readonly { host: string | undefined; ends: string }[] };
+  const ends = all.filter((one) => one.host === host).map((one) => Date.parse(one.ends));
+  return ends.length === 0 ? undefined : Math.min(...ends);
+}
+
 const wantedOn = (context: VerifyContext, host: Host): CertificateSpec[] =>
   declared(context, host).flatMap(({ declaration }) => declaration.certificates ?? []);
 
@@ -80,7 +88,7 @@ function endings(context: CheckContext): Ending[] {
       const { notAfter } = held(certificate);
       const hint = signsElsewhere(inventory.authorities[certificate.authority])
         ? 'slipway certs requests writes what must be signed for it'
-        : 'slipway apply issues it anew';
+        : 'slipway certs renew';
       return notAfter === undefined ? [] : [{ name: certificate.name, host: host.name, notAfter, hint }];
     });
   });

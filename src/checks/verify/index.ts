@@ -129,10 +129,10 @@ export function quickVerify(context: VerifyContext, checks = verifyChecks): Answ
   });
 }
 
-/** What one look tells of the cluster: what its daemons say of themselves, and the nodes. */
+/** What one look tells of the cluster: what its daemons say of themselves, the nodes, and certificates. */
 const glanced: readonly VerifyCheck[] = [
   ...[identity, hosts, units, etcd, apiServer, controllerManager, scheduler, apiEndpoint],
-  ...[kubelet, nodes, flannel, kubeProxy, coredns],
+  ...[kubelet, nodes, flannel, kubeProxy, coredns, certificates],
 ];
 
 /** How the cluster is at this moment: nothing is waited for or tried out, and nobody is asked what the last gathering has told. */

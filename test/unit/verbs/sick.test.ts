@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { SlipwayError } from '../../../src/base/errors.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
+import { createAuthority } from '../../../src/pki/authorities.ts';
 import { certificates } from '../../../src/verbs/certificates.ts';
 import { examine } from '../../../src/verbs/doctor.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
@@ -103,4 +104,16 @@ test('a cluster is not well while nothing is known of its nodes', async () => {
   expect(await errorsOf(running({ 'cp-1': { [NODES_PROBE.name]: '' } }))).toEqual([
     'the check nodes was not tried: no API server tells about its nodes',
   ]);
+});
+
+test('certificates that have expired on hosts are named first and once, whatever was issued since', async () => {
+  const context = running();
+  const { certificatePem } = await createAuthority('etcd', { cluster: 'c', now: context.now - 3662 * 86_400_000 });
+  const held = ['kube-proxy', 'kubelet'].map((name) => `@/etc/kubernetes/pki/${name}.crt\n${certificatePem}`).join('\n');
+  const { report } = await status(opened(context, { certificates: held, 'api-server': 'refused' }), { drift: false });
+  expect(report.problems.slice(0, 2)).toMatchObject([
+    { severity: 'error', hosts: ['cp-1', 'w-1', 'w-2'], what: 'a certificate has expired', next: 'slipway certs renew' },
+    { what: expect.stringContaining('the API server does not answer') },
+  ]);
+  expect(report.hosts[0]!.certificates).toBe('expired');
 });
