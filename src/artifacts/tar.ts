@@ -62,13 +62,16 @@ export function padded(size: number): number {
   return Math.ceil(size / BLOCK) * BLOCK;
 }
 
-/** The block before an entry's content. POSIX ustar, IEEE 1003.1 "pax Interchange Format". Sizes end at 8 GiB and names at 100 bytes, which nothing here comes near. */
+/** The block before an entry's content. POSIX ustar, IEEE 1003.1 "pax Interchange Format". Sizes end at 8 GiB; a name has 100 bytes, and its directories 155 more. */
 export function header({ name, mode, content }: TarEntry): Buffer {
   const size = content?.size ?? 0;
-  if (Buffer.byteLength(name) > 100 || size >= 8 ** 11) throw bug(`${name} does not fit into a tar header`);
+  if (/^\/|(?:^|\/)\.\.(?:\/|$)|\0/.test(name)) throw bug(`${JSON.stringify(name)} is no name within an archive`);
+  const [, prefix = '', rest = name] = (Buffer.byteLength(name) > 100 && /^(.+)\/([^/]+)$/.exec(name)) || [];
+  if (Buffer.byteLength(rest) > 100 || Buffer.byteLength(prefix) > 155 || size >= 8 ** 11)
+    throw bug(`${name} does not fit into a tar header`);
   const block = Buffer.alloc(BLOCK);
   const octal = (value: number, offset: number, length: number): number => block.write(value.toString(8).padStart(length - 1, '0'), offset);
-  block.write(name, 0);
+  block.write(rest, 0);
   octal(mode, 100, 8);
   octal(0, 108, 8);
   octal(0, 116, 8);
@@ -79,6 +82,7 @@ export function header({ name, mode, content }: TarEntry): Buffer {
   block.write('ustar\x0000', 257, 'latin1');
   block.write('root', 265);
   block.write('root', 297);
+  block.write(prefix, 345);
   octal(
     block.reduce((sum, byte) => sum + byte, 0),
     148,

@@ -51,7 +51,7 @@ s_k get --raw '/readyz?verbose'; s_k get nodes -o wide; s_k get pods -A -o wide;
   const told = await open
     .runner(host.name)
     .then((runner) => runner.run(probeScript(looks, PATIENCE), { timeoutMs: 2 * PATIENCE * 1000, signal: open.stop }))
-    .then(({ stdout }) => parseProbes(stdout) ?? { unread: 'it ended early' })
+    .then(({ stdout }) => parseProbes(stdout, Object.keys(looks)) ?? { unread: 'it ended early' })
     .catch((error: unknown) => ({ unread: messageOf(error) }));
   open.stop.throwIfAborted();
   return Object.fromEntries([

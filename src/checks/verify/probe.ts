@@ -36,8 +36,8 @@ export function probeScript(probes: Readonly<Record<string, string>>, seconds: n
   ].join('\n');
 }
 
-/** The inverse of probeScript; undefined when the output is not whole. */
-export function parseProbes(output: string): Record<string, string> | undefined {
+/** The inverse of probeScript, with nothing but the probes that were `asked` for; undefined when the output is not whole. */
+export function parseProbes(output: string, asked: readonly string[]): Record<string, string> | undefined {
   const { end, ...probes } = Object.fromEntries(
     output
       .split(/(?:^|\n)@probe /)
@@ -47,7 +47,7 @@ export function parseProbes(output: string): Record<string, string> | undefined 
         return end === -1 ? [section, ''] : [section.slice(0, end), section.slice(end + 1).trimEnd()];
       }),
   );
-  return end === undefined ? undefined : probes;
+  return end === undefined ? undefined : Object.fromEntries(Object.entries(probes).filter(([id]) => asked.includes(id)));
 }
 
 /** Looks at all hosts at once, each in one round trip. A host that does not answer is a finding, not the end. */
@@ -81,7 +81,7 @@ async function probeHost(
   for (let attempt = 1; ; attempt++) {
     const runner = await context.runner(host.name);
     const result = await runner.run(script, { timeoutMs: (seconds + PROBE) * 1000, signal: context.stop });
-    const seen = parseProbes(result.stdout);
+    const seen = parseProbes(result.stdout, Object.keys(probes));
     if (seen) return seen;
     // It only looks, so it can be done again: somebody may have ended it.
     if (attempt === 2)

@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { execa } from 'execa';
 import { ociArchive, type Image } from '../../../src/artifacts/oci.ts';
 import { bytesOf, tar, type Bytes } from '../../../src/artifacts/tar.ts';
 import { sha256Of } from '../../../src/base/digest.ts';
@@ -38,6 +39,15 @@ describe('a tar', () => {
   test('refuses content that is not as long as announced', async () => {
     const short = tar([{ name: 'f', mode: 0o644, content: { ...bytesOf('abc'), size: 5 } }]);
     await expect(read(short)).rejects.toThrow('f was announced with 5 bytes and has 3');
+  });
+
+  test.each(['../a', 'a/../../b', '/a', 'a\0b'])('refuses the name %j, which leads elsewhere', async (name) => {
+    await expect(read(tar([{ name, mode: 0o644 }]))).rejects.toThrow('is no name within an archive');
+  });
+
+  test('holds a file below long names of a cluster and a host', async () => {
+    const name = `${'c'.repeat(60)}/${'h'.repeat(60)}/facts.json`;
+    expect((await execa('tar', ['-t'], { input: await read(tar([{ name, mode: 0o644 }])) })).stdout).toBe(name);
   });
 
   test('refuses a name that its header cannot hold', async () => {

@@ -5,8 +5,9 @@ import { buffer } from 'node:stream/consumers';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { execa } from 'execa';
+import { bytesOf, tar } from '../../../src/artifacts/tar.ts';
 import { memberOf, readBackup, sealed, SNAPSHOT, STATE_COPY, writeBackup } from '../../../src/backup/archive.ts';
-import { decrypted, sealedFile, unlock, wantsPassphrase } from '../../../src/backup/encryption.ts';
+import { decrypted, encrypted, sealedFile, unlock, wantsPassphrase } from '../../../src/backup/encryption.ts';
 
 /** More than two chunks of age, and no multiple of anything. */
 const DATA = Buffer.from(Array.from({ length: 150_001 }, (_, i) => (i * 31) % 251));
@@ -88,7 +89,10 @@ describe('the file of a backup', () => {
   test('has no file that would lie outside of its directory', async () => {
     const lock = { recipients: [await identityToRecipient(keys.identities[0]!)] };
     const outside = join(directory, 'outside');
-    await writeBackup(outside, { manifest, members: [memberOf(SNAPSHOT, DATA), memberOf('state/../../x', '')], lock });
+    // Our own tar takes no such name.
+    const { name, size, sha256 } = memberOf('state/../../x', '');
+    const content = bytesOf(JSON.stringify({ version: 1, ...manifest, files: [{ name, size, sha256 }] }));
+    await writeFile(outside, await encrypted(tar([{ name: 'MANIFEST.json', mode: 0o600, content }]).read(), lock));
     await expect(readBackup(outside, keys)).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
     await rm(outside);
   });

@@ -61,12 +61,19 @@ describe('the HTTP client of a bare host', () => {
 
 describe('the probes of a host', () => {
   test('come back by name', () => {
-    expect(parseProbes('\n@probe units\na\n\nb\n\n@probe empty\n\n@probe end\n')).toEqual({ units: 'a\n\nb', empty: '' });
+    expect(parseProbes('\n@probe units\na\n\nb\n\n@probe empty\n\n@probe end\n', ['units', 'empty'])).toEqual({
+      units: 'a\n\nb',
+      empty: '',
+    });
+  });
+
+  test('are none that nobody asked for', () => {
+    expect(parseProbes('\n@probe units\na\n@probe ../../.profile\nb\n@probe end\n', ['units'])).toEqual({ units: 'a' });
   });
 
   test('are known to be cut off', () => {
-    expect(parseProbes('\n@probe units\na')).toBeUndefined();
-    expect(parseProbes('')).toBeUndefined();
+    expect(parseProbes('\n@probe units\na', ['units'])).toBeUndefined();
+    expect(parseProbes('', [])).toBeUndefined();
   });
 
   test('are one script that a POSIX shell takes, whatever they contain', async () => {
