@@ -75,8 +75,8 @@ function dnsCacheOn(context: Context, host: Host): Desired[] {
 const PIN = 'io.cri-containerd.pinned';
 const pinned = (ctr: string): string => `${ctr} images ls -q ${quote(`labels."${PIN}"==pinned`)}`;
 
-/** Prints the images that are here to stay. */
-export const IMAGES_PROBE = { name: 'images', script: pinned(CTR) };
+/** Prints the images that are here to stay. Of a containerd that hangs it prints none: they are imported again, which leaves alone what is there. */
+export const IMAGES_PROBE = { name: 'images', script: pinned(`timeout -k 2 10 ${CTR}`) };
 
 function importImage(context: Context, host: Host, name: string): Desired {
   const version = artefactVersion(context, host, name);

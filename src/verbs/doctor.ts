@@ -2,35 +2,65 @@ import { LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { asFarAsKnown, declarations } from '../components/declare.ts';
 import { isControlPlane, isEtcdMember, KUBECTL } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
-import { messageOf } from '../base/errors.ts';
+import { isSlipwayError, messageOf, SlipwayErrors, type SlipwayError } from '../base/errors.ts';
 import { sh } from '../base/quote.ts';
 import { parseProbes, probeScript } from '../checks/verify/probe.ts';
 import type { Context } from '../phases/context/context.ts';
+import { hostsToRead, ownedUnits } from '../phases/context/gather.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { everythingOf } from './status.ts';
 
 /** Seconds for each look at a host. */
 const PATIENCE = 30;
 
-/**
- * What somebody who helps from afar asks for, as texts by file name. Nothing is changed; of a host that cannot be read there is the reason. Secrets that
- * daemons may have logged are still in the texts: whoever writes them down redacts them.
- */
-export async function examine(open: OpenCluster): Promise<Record<string, string>> {
-  const gathered = await open.gather({ without: 'telling' });
-  const { context } = gathered;
-  const hosts = await Promise.all(context.cluster.hosts.map((host) => lookAt(open, { context, host })));
-  return {
-    'status.json': `${JSON.stringify(everythingOf(gathered), null, 2)}\n`,
-    ...Object.fromEntries(hosts.flatMap((files) => Object.entries(files))),
-  };
+/** Texts by file name. */
+type Files = Record<string, string>;
+
+export interface Examined {
+  files: Files;
+  /** Why no host could be read. */
+  problem?: SlipwayError;
 }
 
-async function lookAt(open: OpenCluster, { context, host }: { context: Context; host: Host }): Promise<Record<string, string>> {
+/**
+ * What somebody who helps from afar asks for. Nothing is changed; of a host that cannot be read there is the reason, and what it tells nevertheless. Secrets
+ * that daemons may have logged are still in the texts: whoever writes them down redacts them.
+ */
+export async function examine(open: OpenCluster): Promise<Examined> {
+  const gathered = await open.gather({ without: 'telling' }).catch((error: unknown) => {
+    // That may be what somebody is to help with.
+    if (!isSlipwayError(error) || error.category === 'aborted') throw error;
+    return error;
+  });
+  if (isSlipwayError(gathered)) {
+    const { needed } = hostsToRead(open.cluster, open.limit);
+    return { files: await together(needed.map((host) => despite(open, { host, error: gathered }))), problem: gathered };
+  }
+  const { context } = gathered;
+  const files = await together(context.cluster.hosts.map((host) => filesOf(open, { context, host })));
+  return { files: { 'status.json': `${JSON.stringify(everythingOf(gathered), null, 2)}\n`, ...files } };
+}
+
+const together = async (some: readonly Promise<Files>[]): Promise<Files> =>
+  Object.fromEntries((await Promise.all(some)).flatMap((files) => Object.entries(files)));
+
+async function filesOf(open: OpenCluster, { context, host }: { context: Context; host: Host }): Promise<Files> {
   const facts = context.facts[host.name];
-  if (facts === undefined)
-    return { [`${host.name}/unread.txt`]: `${context.unread?.find((each) => each.host.name === host.name)?.error.message ?? ''}\n` };
+  if (facts === undefined) {
+    const error = context.unread?.find((each) => each.host.name === host.name)?.error;
+    return { ...(error && (await despite(open, { host, error }))), [`${host.name}/unread.txt`]: `${error?.message ?? ''}\n` };
+  }
   const units = declarations(asFarAsKnown(context), host).flatMap(({ declaration: { unit } }) => (unit === undefined ? [] : [unit.name]));
+  return { [`${host.name}/facts.json`]: `${JSON.stringify(facts, null, 2)}\n`, ...(await lookAt(open, { host, units })) };
+}
+
+/** A host that lets us in has logs, whatever kept it from telling its facts. */
+async function despite(open: OpenCluster, { host, error }: { host: Host; error: SlipwayError }): Promise<Files> {
+  const reasons = error instanceof SlipwayErrors ? error.errors : [error];
+  return reasons.every(({ category }) => category === 'unreachable') ? {} : lookAt(open, { host, units: ownedUnits });
+}
+
+async function lookAt(open: OpenCluster, { host, units }: { host: Host; units: readonly string[] }): Promise<Files> {
   const looks = {
     // df comes last: it waits for ever for a volume whose server is gone, which the kernel's log tells of.
     host: 'uname -a; cat /etc/os-release; timedatectl; uptime; free -m; swapon --show; journalctl --no-pager -k -n 300; df -lhT; df -li',
@@ -54,8 +84,5 @@ s_k get --raw '/readyz?verbose'; s_k get nodes -o wide; s_k get pods -A -o wide;
     .then(({ stdout }) => parseProbes(stdout, Object.keys(looks)) ?? { unread: 'it ended early' })
     .catch((error: unknown) => ({ unread: messageOf(error) }));
   open.stop.throwIfAborted();
-  return Object.fromEntries([
-    [`${host.name}/facts.json`, `${JSON.stringify(facts, null, 2)}\n`],
-    ...Object.entries(told).map(([name, text]) => [`${host.name}/${name}.txt`, `${text}\n`]),
-  ]) as Record<string, string>;
+  return Object.fromEntries(Object.entries(told).map(([name, text]) => [`${host.name}/${name}.txt`, `${text}\n`]));
 }

@@ -3,7 +3,6 @@ import { basename, join } from 'node:path';
 import { createGzip } from 'node:zlib';
 import { Readable } from 'node:stream';
 import { bytesOf, tar } from '../../artifacts/tar.ts';
-import { isSlipwayError } from '../../base/errors.ts';
 import { redact } from '../../base/secrets.ts';
 import { size } from '../../base/words.ts';
 import { writePrivateFile } from '../../pki/private-files.ts';
@@ -30,13 +29,10 @@ export const doctor: Handler = async ({ options: given }, io) => {
     const { name } = session.cluster;
     const output = (given['output'] as string | undefined) ?? `${name}-doctor.tar.gz`;
     await refuseUnwritable(output, '--output');
-    const hosts = await examine(session).catch((error: unknown) => {
-      // Why no host can be reached may be what somebody is to help with.
-      if (!isSlipwayError(error) || error.category !== 'unreachable') throw error;
-      io.stderr.write(`${errorText(error, painter(io.color.stderr), columnsOf(io.stderr))}\n`);
-      return { 'unread.txt': `${errorText(error, painter(false))}\n` };
-    });
-    const found = { ...hosts, ...(await ownFiles(options.file, io)) };
+    const { files, problem } = await examine(session);
+    if (problem) io.stderr.write(`${errorText(problem, painter(io.color.stderr), columnsOf(io.stderr))}\n`);
+    const unread = problem && { 'unread.txt': `${errorText(problem, painter(false))}\n` };
+    const found = { ...files, ...unread, ...(await ownFiles(options.file, io)) };
     const entries = Object.entries(found).map(([path, text]) => ({
       name: `${name}/${path}`,
       mode: 0o600,

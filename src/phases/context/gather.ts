@@ -318,12 +318,15 @@ async function readHost(host: Host, { cluster, runner }: GatherOptions): Promise
 const scriptsOf = (...probes: readonly { name: string; script: Shell }[]): Record<string, Shell> =>
   Object.fromEntries(probes.map(({ name, script }) => [name, script]));
 
+/** All that any host may have from us. */
+export const ownedUnits = ownedRoots()
+  .filter((path) => path.endsWith('.service'))
+  .map((path) => basename(path));
+
 const inspectRequest: InspectRequest = {
   roots: [...ownedRoots(), BIN, CNI_PLUGINS, `${VAR}/state.json`, ...identityFiles],
   directories: [...new Set(components.flatMap(({ sharedPaths = [] }) => sharedPaths))],
-  units: ownedRoots()
-    .filter((path) => path.endsWith('.service'))
-    .map((path) => basename(path)),
+  units: ownedUnits,
   users: [ETCD_USER],
   sysctls: Object.keys(sysctls),
   probes: scriptsOf(

@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { SlipwayError } from '../../../src/base/errors.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
+import { IMAGES_PROBE } from '../../../src/phases/runtime.ts';
 import { createAuthority } from '../../../src/pki/authorities.ts';
 import { certificates } from '../../../src/verbs/certificates.ts';
 import { examine } from '../../../src/verbs/doctor.ts';
@@ -64,7 +65,7 @@ describe('without a control plane that alone knows its address', () => {
 
   test('certs status and doctor tell of the others', async () => {
     expect((await certificates(open)).certificates).toContainEqual(expect.objectContaining({ host: 'cp-1', name: 'etcd-peer' }));
-    expect(JSON.stringify(await examine(open))).toContain('cp-1/log.txt');
+    expect(Object.keys((await examine(open)).files)).toContain('cp-1/log.txt');
   });
 });
 
@@ -116,4 +117,22 @@ test('certificates that have expired on hosts are named first and once, whatever
     { what: expect.stringContaining('the API server does not answer') },
   ]);
   expect(report.hosts[0]!.certificates).toBe('expired');
+});
+
+describe('a host that lets us in, and hangs', () => {
+  const context = withUnread(running(), 'failed');
+
+  test('is not waited for because of its containerd', () => {
+    expect(IMAGES_PROBE.script).toMatch(/^timeout /);
+  });
+
+  test('gives doctor its logs beside the reason', async () => {
+    expect(Object.keys((await examine(opened(context))).files)).toEqual(expect.arrayContaining(['cp-2/log.txt', 'cp-2/unread.txt']));
+  });
+
+  test('does so also where no host was read', async () => {
+    const { error } = context.unread![0]!;
+    const { files, problem } = await examine({ ...opened(context), gather: () => Promise.reject(error) });
+    expect([problem, Object.keys(files)]).toEqual([error, expect.arrayContaining(['cp-2/log.txt'])]);
+  });
 });
