@@ -18,7 +18,7 @@ import type { Io } from '../io.ts';
 import type { Handler } from './command.ts';
 import { globalOptions, refuseUnwritable } from './options.ts';
 
-/** How many runs with this cluster go along, the last ones. */
+/** How many runs with this cluster go along, the last ones; and as many that only looked. */
 const RUNS = 5;
 
 /** One file for somebody who helps: what the hosts, the cluster file and the last runs tell, without any secret. */

@@ -4,7 +4,7 @@ import { plainRenderer } from '../render/plain.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import type { Document } from '../result/documents.ts';
 import { asDocument, formatted } from '../result/formatted.ts';
-import { entriesOf, logDirectory, runLogs, type Entry } from '../run/log-file.ts';
+import { entriesOf, logDirectory, onlyLooked, runLogs, verbOf, type Entry } from '../run/log-file.ts';
 import { writeReport } from '../run/report.ts';
 import { seconds, table } from '../style.ts';
 import { columnsOf, continued } from '../writer.ts';
@@ -35,7 +35,7 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
     io.stdout.write(formatted(output, { data: { apiVersion: 'slipway.dev/v1', kind: 'RunList', directory, runs }, text }));
     return exitCodes.ok;
   }
-  const file = name === 'last' ? files.at(-1) : files.findLast((one) => one.includes(name));
+  const file = name === 'last' ? (files.findLast((one) => !onlyLooked(one)) ?? files.at(-1)) : files.findLast((one) => one.includes(name));
   if (file === undefined) {
     throw new SlipwayError(`there is no log of a run ${name} in ${directory}`, {
       code: 'LOG_UNKNOWN',
@@ -77,7 +77,7 @@ function runOf(file: string, entries: readonly Entry[]): Run {
   const run = file.replace('.ndjson', '');
   const result = resultOf(entries);
   const cluster = entries.find((entry) => entry.code === 'opened')?.cluster;
-  return { run, cluster, began: entries[0]?.time ?? '', verb: (/T\d+-(.*)-[0-9a-f]+$/.exec(run)?.[1] ?? '').replaceAll('-', ' '), result };
+  return { run, cluster, began: entries[0]?.time ?? '', verb: verbOf(file), result };
 }
 
 /** `-`: it is still at work, or was killed. */

@@ -37,6 +37,15 @@ export const reportPathOf = (cluster: string, io: Pick<Io, 'env'>): string => jo
 export const runLogs = async (io: Pick<Io, 'env'>): Promise<string[]> =>
   (await readdir(logDirectory(io))).filter((file) => file.endsWith('.ndjson')).sort();
 
+/** The command of a run, by the name of its log. */
+export const verbOf = (file: string): string => (/T\d+-(.*)-[0-9a-f]+\.ndjson$/.exec(file)?.[1] ?? '').replaceAll('-', ' ');
+
+/** They are what somebody runs after a failure, and must not hide it. */
+const LOOKING = ['status', 'verify', 'plan', 'doctor', 'certs status', 'kubeconfig'];
+
+/** Whether a log is of a command that changes no host. */
+export const onlyLooked = (file: string): boolean => LOOKING.includes(verbOf(file));
+
 /** The last line of a run that was killed may be half a line. */
 export async function entriesOf(path: string): Promise<Entry[]> {
   return (await readFile(path, 'utf8')).split('\n').flatMap((line) => {
@@ -58,11 +67,11 @@ export interface Opened {
   version: string;
 }
 
-/** The last runs with one cluster file, the last one last; what older versions logged does not say whose it is. */
+/** The last runs with one cluster file, `most` that only looked and as many others, the last one last; what older versions logged does not say whose it is. */
 export async function runLogsOf(clusterFile: string, { io, most }: { io: Pick<Io, 'env'>; most: number }): Promise<string[]> {
   const found: string[] = [];
   for (const name of (await runLogs(io)).reverse()) {
-    if (found.length === most) break;
+    if (found.filter((other) => onlyLooked(other) === onlyLooked(name)).length === most) continue;
     if ((await openedIn(join(logDirectory(io), name)))?.file === resolve(clusterFile)) found.unshift(name);
   }
   return found;

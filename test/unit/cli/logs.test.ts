@@ -46,6 +46,14 @@ describe('logs', () => {
     expect((await shown('apply')).out()).toBe(out());
   });
 
+  test('keep the last run behind commands that only looked', async () => {
+    await logged('status', 7, { code: 'error', message: 'looked' });
+    expect((await shown('last')).out()).toBe('error: looked\n');
+    await logged('apply', 8, { code: 'error', message: 'changed' });
+    await logged('certs status', 9, { code: 'error', message: 'looked' });
+    expect([(await shown('last')).out(), (await shown('status')).out()]).toEqual(['error: changed\n', 'error: looked\n']);
+  });
+
   test('make a page of a run: when each phase was at work, how long on each host, and what was checked', async () => {
     const done = (host: string, phase: string, [from, to]: [number, number]): Record<string, unknown> => ({
       ...{ time: new Date(Date.UTC(2026, 10, 21, 8, 0, to)).toISOString(), code: 'step.done', ms: (to - from) * 1000 },
@@ -100,10 +108,11 @@ describe('logs', () => {
   test('of one cluster are found among those of others', async () => {
     const opened = (file: string): Record<string, unknown> => ({ code: 'opened', cluster: 'kubernetes', file, version: '1' });
     await logged('apply', 8, opened('/a/cluster.yaml'));
+    await logged('doctor', 7, opened('/a/cluster.yaml'));
     await logged('status', 9, opened('/b/cluster.yaml'));
     await logged('verify', 10, opened('/a/cluster.yaml'));
     await logged('plan', 11, opened('/a/cluster.yaml'));
     const found = await runLogsOf('/a/cluster.yaml', { io: { env }, most: 2 });
-    expect(found.map((name) => /T\d+-(\w+)/.exec(name)![1])).toEqual(['verify', 'plan']);
+    expect(found.map((name) => /T\d+-(\w+)/.exec(name)![1])).toEqual(['apply', 'verify', 'plan']);
   });
 });
