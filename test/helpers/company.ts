@@ -12,10 +12,10 @@ export interface Made {
 
 export interface Company {
   root: Made;
-  /** An authority below the root; `extensions` as in a configuration of OpenSSL, `key` as its -algorithm and -pkeyopt. */
+  /** An authority below the root; `extensions` as in a configuration of OpenSSL, `key` as its -algorithm and -pkeyopt. `ends` is in the place of `days`. */
   authority(
     name: string,
-    options?: { extensions?: readonly string[]; key?: readonly string[]; days?: number; under?: Made },
+    options?: { extensions?: readonly string[]; key?: readonly string[]; days?: number; ends?: Date; under?: Made },
   ): Promise<Made>;
   /** Signs a request as it is. */
   sign(request: string, by: Made, options?: { days?: number; extensions?: readonly string[] }): Promise<string>;
@@ -37,6 +37,20 @@ export async function company(directory: string): Promise<Company> {
     const issuer = ['-CA', await file(by.certificate), '-CAkey', await file(by.key), '-days', String(days)];
     return (await run('openssl', ['x509', '-req', '-in', await file(request), ...issuer, ...more])).stdout;
   };
+  // Before OpenSSL 3.4, only `ca` takes a time.
+  const signUntil = async (
+    request: string,
+    by: Made,
+    { ends, extensions }: { ends: Date; extensions: readonly string[] },
+  ): Promise<string> => {
+    const settings = [`database=${await file('')}`, `new_certs_dir=${directory}`, 'rand_serial=yes', 'default_md=sha256', 'policy=names'];
+    const config = await file(['[own]', ...settings, '[names]', 'organizationName=optional', 'commonName=supplied'].join('\n'));
+    const issuer = ['-config', config, '-name', 'own', '-cert', await file(by.certificate), '-keyfile', await file(by.key)];
+    const what = ['-in', await file(request), '-extfile', await file(extensions.join('\n'))];
+    return (
+      await run('openssl', ['ca', '-batch', '-notext', ...issuer, ...what, '-enddate', ends.toISOString().replace(/[-:T]|\.\d+/g, '')])
+    ).stdout;
+  };
   const p256 = ['-algorithm', 'EC', '-pkeyopt', 'ec_paramgen_curve:P-256'];
   const rootKey = await newKey(p256);
   const out = join(directory, 'root.crt');
@@ -46,11 +60,14 @@ export async function company(directory: string): Promise<Company> {
   const root = { certificate: await readFile(out, 'utf8'), key: rootKey };
   return {
     root,
-    authority: async (commonName, { extensions = AUTHORITY, key = p256, days = 1800, under = root } = {}) => {
+    authority: async (commonName, { extensions = AUTHORITY, key = p256, days = 1800, ends, under = root } = {}) => {
       const own = await newKey(key);
       const subject = ['-subj', `/C=DE/O=Acme/OU=IT/CN=${commonName}`];
       const request = (await run('openssl', ['req', '-new', '-key', await file(own), ...subject])).stdout;
-      return { certificate: await sign(request, under, { days, extensions }), key: own };
+      return {
+        certificate: await (ends ? signUntil(request, under, { ends, extensions }) : sign(request, under, { days, extensions })),
+        key: own,
+      };
     },
     sign,
   };
