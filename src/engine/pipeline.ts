@@ -31,6 +31,8 @@ export interface Pipeline<C, By> {
   runner(host: string): Promise<Runner>;
   operator(gathered: Gathered<C>): { materials: Materials; local: Readonly<Record<string, LocalHandler>> };
   lock: LockInfo;
+  /** Hosts without steps that must stay as they were read while the plan is carried out: they are locked too. */
+  reliesOn?(plan: Plan, context: C): readonly string[];
   emit: Emit;
   stop: AbortSignal;
   explain?: Explain;
@@ -46,14 +48,17 @@ export async function runPipeline<C, By>(pipeline: Pipeline<C, By>): Promise<Fin
   if (plan.steps.length === 0) return ended(pipeline, gathered, { kind: 'unchanged' });
   if (!(await pipeline.confirm(plan, gathered))) return { kind: 'declined', plan };
 
+  const toLock = (made: Plan, { context }: Gathered<C>): string[] => [
+    ...new Set([...hostsOf(made), ...(pipeline.reliesOn?.(made, context) ?? [])]),
+  ];
   emit({ code: 'stage', stage: 'lock' });
-  const locks = await takeLocks(hostsOf(plan), pipeline);
+  const locks = await takeLocks(toLock(plan, gathered), pipeline);
   let outcome: Outcome | undefined;
   try {
-    if (hostsOf(plan).some((host) => locks.get(host)!.stamp !== gathered.stamps[host])) {
+    if ([...locks].some(([host, { stamp }]) => stamp !== gathered.stamps[host])) {
       const now = await preparePlan(pipeline);
       if (now.plan.digest !== plan.digest) {
-        refuseUnlocked(now.plan, locks);
+        refuseUnlocked(toLock(now.plan, now.gathered), locks);
         pipeline.accept?.(now.plan);
         emit({
           code: 'warning',
@@ -149,11 +154,11 @@ async function ended<C, By>({ playbook, by, gather, record }: Pipeline<C, By>, g
   return finish;
 }
 
-/** Throws PLAN_OUTDATED (refused) when a plan has steps on other hosts than those that are locked. */
-function refuseUnlocked(plan: Plan, locks: ReadonlyMap<string, HostLock>): void {
-  const others = hostsOf(plan).filter((host) => !locks.has(host));
+/** Throws PLAN_OUTDATED (refused) when a plan concerns other hosts than those that are locked. */
+function refuseUnlocked(hosts: readonly string[], locks: ReadonlyMap<string, HostLock>): void {
+  const others = hosts.filter((host) => !locks.has(host));
   if (others.length === 0) return;
-  throw new SlipwayError(`the hosts changed between the plan and the lock, and now ${others.join(', ')} would have to change too`, {
+  throw new SlipwayError(`the hosts changed between the plan and the lock, and now the plan concerns ${others.join(', ')} too`, {
     code: 'PLAN_OUTDATED',
     category: 'refused',
     hint: 'run the command again to see the new plan',

@@ -8,6 +8,7 @@ import type { Context } from '../phases/context/context.ts';
 import { explainDrain } from '../phases/steps/drain.ts';
 import { operator } from '../phases/context/operator.ts';
 import { noteNodeNames } from './node-names.ts';
+import { serversReliedOn } from './guards/quorum.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { noteDebts } from './owed.ts';
 import { refuseUnwritable } from './own-files.ts';
@@ -26,11 +27,14 @@ export type Confirm = (proposal: Proposal) => Promise<boolean>;
 export type VerbPipeline = Pipeline<Context, OpenCluster>;
 
 /** What every verb that changes hosts takes from its cluster. */
-export function working(open: OpenCluster): Pick<VerbPipeline, 'by' | 'runner' | 'operator' | 'lock' | 'explain' | 'emit' | 'stop'> {
+export function working(
+  open: OpenCluster,
+): Pick<VerbPipeline, 'by' | 'runner' | 'operator' | 'lock' | 'reliesOn' | 'explain' | 'emit' | 'stop'> {
   const { runner, lock, emit, stop } = open;
   return {
     ...{ by: open, runner, lock, emit, stop },
     operator: ({ context }) => operator({ store: open.store, state: open.state, context }),
+    reliesOn: serversReliedOn,
     explain: (evidence) => explainDrain(evidence) ?? explainUnits(evidence),
   };
 }

@@ -1,8 +1,9 @@
 import { SlipwayError } from '../../base/errors.ts';
 import { list } from '../../base/words.ts';
 import { etcd } from '../../components/etcd.ts';
-import { etcdMembers, isEtcdMember } from '../../components/topology.ts';
+import { etcdMembers, isEtcdMember, isServer, servers } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
+import type { Plan } from '../../engine/plan.ts';
 import type { Step } from '../../engine/step.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import type { Removal } from '../../phases/remove/removal.ts';
@@ -58,4 +59,14 @@ export function refuseRestartAtTheEdge(steps: readonly Step[], context: Context)
       hint: `etcd has ${members.length} members and needs ${quorum}: bring ${list(away)} back, or take it out (slipway remove ${away[0]!} --dead), and run the command again`,
     },
   );
+}
+
+/**
+ * A server can be spared only while the others stay as they were read: two runs with a limit each would otherwise take two away at once. So a plan that changes
+ * one relies on all that answered. What a control plane does on behalf of a worker changes no server.
+ */
+export function serversReliedOn({ steps }: Pick<Plan, 'steps'>, context: Context): string[] {
+  const changed = new Set(steps.map(({ host, concerns }) => concerns ?? host));
+  if (!plannedHosts(context).some((host) => isServer(host) && changed.has(host.name))) return [];
+  return servers(context.cluster).flatMap(({ name }) => (context.states[name] === undefined ? [] : [name]));
 }

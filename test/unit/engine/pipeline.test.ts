@@ -103,6 +103,27 @@ test('what is refused while another run is at work on a host is refused for that
   await expect(runPipeline(refusing)).rejects.toBe(refused);
 });
 
+describe('a host without steps that the plan relies on', () => {
+  const relying = (): Pipeline<Wanted, undefined> => pipeline([[want('a/1', ': >done')]], { reliesOn: () => ['a', 'b'] });
+
+  test('is locked too', async () => {
+    const other = await takeLock(hosts['b']!, { ...relying().lock, operator: 'you@there' });
+    await expect(runPipeline(relying()).finally(() => other.release())).rejects.toMatchObject({ code: 'LOCKED', where: { host: 'b' } });
+    expect(existsSync(join(root, 'done'))).toBe(false);
+    await expectUnlocked();
+  });
+
+  test('is read again when another run has changed it meanwhile', async () => {
+    const { gather } = relying();
+    const before = async (): ReturnType<typeof gather> => {
+      const gathered = await gather();
+      return { ...gathered, stamps: { ...gathered.stamps, b: 'another' } };
+    };
+    await runPipeline({ ...relying(), gather: before });
+    expect(called).toEqual(['gather', 'check', 'confirm', 'gather', 'check', 'verify changed']);
+  });
+});
+
 describe('a plan that is not the one that was agreed to', () => {
   const refused = new SlipwayError('another plan', { code: 'PLAN_OUTDATED', category: 'refused' });
   const accept = (plan: Plan): void => {
