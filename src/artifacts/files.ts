@@ -51,11 +51,6 @@ export function codeOf(error: unknown): string | undefined {
   return typeof error === 'object' && error !== null && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 }
 
-/** Whether something was given up because its signal said so. */
-export function isAbort(error: unknown): boolean {
-  return codeOf(error) === 'ABORT_ERR' || (typeof error === 'object' && error !== null && 'name' in error && error.name === 'AbortError');
-}
-
 /** Whether our own disk refused: full, read-only, broken, not ours. */
 export function isDiskError(error: unknown): boolean {
   return ['ENOSPC', 'EDQUOT', 'EACCES', 'EPERM', 'EROFS', 'ENOTDIR', 'EIO'].includes(codeOf(error) ?? '');

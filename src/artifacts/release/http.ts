@@ -2,8 +2,8 @@ import http from 'node:http';
 import https from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { SlipwayError, isSlipwayError, messageOf } from '../../base/errors.ts';
-import { codeOf, isAbort, isDiskError } from '../files.ts';
+import { isAbort, SlipwayError, isSlipwayError, messageOf } from '../../base/errors.ts';
+import { codeOf, isDiskError } from '../files.ts';
 import { proxyFor } from './proxy.ts';
 
 export interface RequestOptions {

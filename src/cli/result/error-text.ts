@@ -1,11 +1,13 @@
 import { readFileSync } from 'node:fs';
-import { isSlipwayError, isSystemError, messageOf, SlipwayError, type SlipwayErrors, type Where } from '../../base/errors.ts';
+import { isAbort, isSlipwayError, isSystemError, messageOf, SlipwayError, type SlipwayErrors, type Where } from '../../base/errors.ts';
 import { exitCodeOf } from './exit-code.ts';
 import type { Paint } from '../style.ts';
 import { continued } from '../writer.ts';
 
-/** An error as it is told: what the system refused, and nobody expected, is no mistake of the program. */
+/** An error as it is told: an interrupt, and what the system refused and nobody expected, are no mistake of the program. */
 export function told(error: unknown): unknown {
+  if (isAbort(error))
+    return new SlipwayError('interrupted', { code: 'ABORTED', category: 'aborted', cause: error, hint: 'run the same command again' });
   if (isSlipwayError(error) || !isSystemError(error)) return error;
   return new SlipwayError(`this machine refuses: ${messageOf(error)}`, {
     code: 'SYSTEM_REFUSED',
