@@ -20,7 +20,7 @@ export type EngineEvent =
   | { code: 'check.started'; id: string; title: string }
   | { code: 'check.done'; id: string; title: string; ok: boolean; result: 'pass' | 'warn' | 'fail' | 'untried'; message: string }
   | { code: 'warning'; message: string; hint?: string; host?: string }
-  | { code: 'run.finished'; ok: boolean; ms: number; stats: Record<string, RunnerStats> };
+  | { code: 'run.finished'; ok: boolean; error?: string; ms: number; stats: Record<string, RunnerStats> };
 
 export type Stage = 'gather' | 'check' | 'plan' | 'lock' | 'run' | 'verify';
 

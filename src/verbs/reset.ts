@@ -1,7 +1,7 @@
 import { reset as playbook } from '../../playbooks/reset.ts';
 import { runPipeline, type Finish } from '../engine/pipeline.ts';
 import type { OpenCluster, Whom } from './open/cluster.ts';
-import { conclude, working, type Confirm } from './run.ts';
+import { working, type Confirm } from './run.ts';
 
 export interface ResetOptions {
   confirm: Confirm;
@@ -13,11 +13,10 @@ export interface ResetOptions {
 export async function reset(open: OpenCluster, { confirm, accepted }: ResetOptions): Promise<Finish> {
   // What belongs to another cluster is not ours to undo, unless its id is typed: its state directory may be lost.
   const whom: Whom = { reach: { beside: 'servers' }, strangers: { undoing: true, accepted } };
-  const finish = await runPipeline({
+  return runPipeline({
     ...working(open),
     playbook,
     gather: () => open.gather(whom),
     confirm: (plan, { context }) => confirm({ plan, context, diffs: {} }),
   });
-  return conclude(open, finish);
 }

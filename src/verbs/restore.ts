@@ -23,7 +23,7 @@ import { apply } from './apply.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { lockPathOf } from './open/store.ts';
 import { applying } from './planning.ts';
-import { conclude, renewCopies, working, type Confirm } from './run.ts';
+import { renewCopies, working, type Confirm } from './run.ts';
 
 export interface RestoreOptions extends RestoreFrom {
   confirm: Confirm;
@@ -31,13 +31,12 @@ export interface RestoreOptions extends RestoreFrom {
 
 /** Brings etcd back from the one member that is left of it. */
 export async function restore(open: OpenCluster, { confirm, ...from }: RestoreOptions): Promise<Finish> {
-  const finish = await runPipeline({
+  return runPipeline({
     ...working(open),
     playbook: memberPlaybook(from),
     gather: () => open.gather({ reach: { beside: 'servers' } }),
     confirm: (plan, { context }) => confirm({ plan, context, diffs: {} }),
   });
-  return conclude(open, finish);
 }
 
 /**
@@ -177,7 +176,7 @@ export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: 
     // The hosts have forgotten those of before, and the apply that follows may find nothing to change.
     record: ({ context }) => renewCopies(open, context),
   });
-  if (finish.kind === 'declined') return conclude(open, finish);
+  if (finish.kind === 'declined') return finish;
   // Somebody has agreed to all of it.
   const applied = await apply(open, { confirm: async () => true, restoring: true });
   for (const { name } of etcdMembers(open.cluster))
@@ -211,11 +210,10 @@ async function* telling({ read, size }: Snapshot, progress: (percent: number) =>
 
 /** Deletes the data that restores have put aside. */
 export async function discard(open: OpenCluster, { confirm }: { confirm: Confirm }): Promise<Finish> {
-  const finish = await runPipeline({
+  return runPipeline({
     ...working(open),
     playbook: discardPlaybook,
     gather: () => open.gather(),
     confirm: (plan, { context }) => confirm({ plan, context, diffs: {} }),
   });
-  return conclude(open, finish);
 }

@@ -10,7 +10,7 @@ import { isInUse, isSecret, settledAt, signsElsewhere, stageOf, type Rotatable }
 import type { AuthorityRecord } from '../pki/types.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying } from './planning.ts';
-import { conclude, renewCopies, type Confirm, type VerbPipeline } from './run.ts';
+import { renewCopies, type Confirm, type VerbPipeline } from './run.ts';
 
 export interface RotateOptions {
   /** None: what an earlier run has begun, or else all of `among`. */
@@ -129,7 +129,7 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
     agreed = true;
   }
   return {
-    finish: conclude(open, finish),
+    finish,
     waitsFor,
     resumed: endTokens ? [] : earlier,
     refused: finish.kind === 'declined' || waitsFor ? [] : issuedTo,

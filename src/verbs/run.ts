@@ -44,14 +44,14 @@ interface Owing {
   pays: boolean;
 }
 
-/** Runs the pipeline of a verb, notes the names of its hosts and what those that it went on without are owed, also when it fails halfway, and tells the end. */
+/** Runs the pipeline of a verb, and notes the names of its hosts and what those that it went on without are owed, also when it fails halfway. */
 export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays }: Owing): Promise<Finish> {
   let context: Context | undefined;
   const note = async (found: Context, paid: boolean): Promise<void> => {
     await noteDebts(open, found, { paid });
     await noteNodeNames(open.state.directory, found);
   };
-  const finish = await runPipeline({
+  return runPipeline({
     ...pipeline,
     operator: (gathered) => {
       ({ context } = gathered);
@@ -68,7 +68,6 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
     if (context !== undefined) await note(context, false).catch(() => {});
     throw error;
   });
-  return conclude(open, finish);
 }
 
 /** What scheduled backups take along, after a run that has changed something. That has done its work, whatever becomes of this. */
@@ -96,9 +95,3 @@ export const noting = (pipeline: VerbPipeline, file: string, text: string): Verb
   },
   record: async () => writeClusterFile(file, text),
 });
-
-/** The last event. */
-export function conclude({ emit, start, stats }: OpenCluster, finish: Finish): Finish {
-  emit({ code: 'run.finished', ok: finish.kind !== 'declined', ms: Math.round(performance.now() - start), stats });
-  return finish;
-}

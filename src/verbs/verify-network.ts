@@ -12,7 +12,7 @@ import { reachability } from '../checks/preflight/reachability.ts';
 import type { Cluster } from '../config/cluster.ts';
 import type { Facts } from '../facts/facts.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { concluded, readAll } from './verify.ts';
+import { readAll } from './verify.ts';
 
 const checks = [clock, nodeNetwork, mtu, reachability, pathMtu];
 
@@ -36,7 +36,7 @@ export async function verifyNetwork(open: OpenCluster): Promise<NetworkReport> {
     hint: error.hint ?? 'is it up, and does the network to it work?',
   }));
   const about = { cluster, facts, findings: [...silent, ...findings], time: new Date(now), ms: performance.now() - open.start };
-  return concluded(open, networkReport(measured, about));
+  return networkReport(measured, about);
 }
 
 /** The result of `slipway verify --network` for machines; a documented contract. */

@@ -37,14 +37,13 @@ export async function verify(open: OpenCluster, options: Asked): Promise<VerifyR
   const context = await readAll(open);
   const known = { context, current: true, problem: identityProblem(context, { directory: open.state.directory }) };
   const answers = await answersOf(open, known, options);
-  const report = reportOf(answers, {
+  return reportOf(answers, {
     cluster: context.cluster,
     versions: context.versions,
     machines: machinesOf(context),
     time: new Date(context.now),
     ms: performance.now() - open.start,
   });
-  return concluded(open, report);
 }
 
 /** What a verb that only looks begins with. */
@@ -52,12 +51,6 @@ export async function readAll({ emit, lock, cluster, gather }: OpenCluster): Pro
   emit({ code: 'run.started', verb: 'verify', run: lock.run, cluster: cluster.name, hosts: cluster.hosts.map(({ name }) => name) });
   emit({ code: 'stage', stage: 'gather' });
   return (await gather({ without: 'telling' })).context;
-}
-
-/** The last event. */
-export function concluded<T extends { ok: boolean }>({ emit, start, stats }: OpenCluster, report: T): T {
-  emit({ code: 'run.finished', ok: report.ok, ms: Math.round(performance.now() - start), stats });
-  return report;
 }
 
 interface Known {

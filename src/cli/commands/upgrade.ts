@@ -79,10 +79,12 @@ function rolloutOption(nodes: string | undefined): Partial<Cluster['rollout']> {
 
 /** What runs decides where a cluster goes: its file may say what an upgrade did not come to. Throws NOTHING_TO_UPGRADE, NOTHING_TO_ROLL_BACK (refused). */
 async function proposed({ options, io }: SessionOptions, where: 'next' | 'back'): Promise<string> {
-  const ways = await withSession('upgrade', { options: { ...options, events: undefined }, io }, async (session) => {
+  let ways!: ReturnType<typeof waysFrom>;
+  await withSession('upgrade', { options: { ...options, events: undefined }, io }, async (session) => {
     const { context } = await session.gather({ without: 'telling' });
     await session.settleDisplay();
-    return waysFrom(context);
+    ways = waysFrom(context);
+    return exitCodes.ok;
   });
   const found = ways[where];
   if (found !== undefined) return found;

@@ -12,6 +12,9 @@ import { prompts } from '../ask/prompts.ts';
 import { refuseUnwritable, type GlobalOptions } from '../commands/options.ts';
 import type { Io } from '../io.ts';
 import { createRenderer } from '../render/create.ts';
+import { errorDocument } from '../result/error-document.ts';
+import { told } from '../result/error-text.ts';
+import { exitCodes } from '../result/exit-code.ts';
 import { eventOutlets } from './events.ts';
 import { stopOnInterrupt } from './interrupt.ts';
 import { openLogFile, reportPathOf, type LogFile, type Opened } from './log-file.ts';
@@ -36,12 +39,12 @@ export interface CommandSession extends OpenCluster {
   end(): Promise<number>;
 }
 
-/** Opens a cluster for one verb, shows and records what happens, and closes everything again. Errors of the work tell where the log is. */
-export async function withSession<T>(
+/** Opens a cluster for one verb, shows and records what happens, and closes everything again. The work returns the exit code; its errors tell where the log is. */
+export async function withSession(
   verb: string,
   { options, io, loaded: given, reported = false }: SessionOptions,
-  work: (session: CommandSession) => Promise<T>,
-): Promise<T> {
+  work: (session: CommandSession) => Promise<number>,
+): Promise<number> {
   const loaded = given ?? (await loadCluster(options.file));
   const limit = limitTo(loaded.cluster, options.limit);
   if (options.events !== undefined && options.events !== '-') await refuseUnwritable(options.events, '--events');
@@ -50,7 +53,9 @@ export async function withSession<T>(
   const renderer = await createRenderer(io, { ...options, onFault: (message) => log.write({ code: 'display', message }) });
   const outlets = eventOutlets({ renderer, log, events: options.events, stdout: io.stdout });
   const interrupt = stopOnInterrupt(io, { stopping: () => renderer.stopping(), logPath: log.path });
+  const begun = performance.now();
   let open: OpenCluster | undefined;
+  let outcome: { ok: boolean; error?: string } = { ok: false };
   try {
     open = await openCluster({
       ...{ loaded, verb, limit, file: options.file, skipCheck: options.skipCheck, env: io.env, emit: outlets.emit, stop: interrupt.signal },
@@ -63,10 +68,16 @@ export async function withSession<T>(
     const settleDisplay = (): Promise<void> => renderer.settle();
     const end = (): Promise<number> => settleDisplay().then(() => performance.now() - start);
     const session: CommandSession = { ...open, verb, logPath: log.path, settleDisplay, end };
-    return await logged(log, () => work(session));
+    const code = await logged(log, () => work(session));
+    outcome = { ok: code === exitCodes.ok || code === exitCodes.pending };
+    return code;
+  } catch (error) {
+    outcome = { ok: false, error: errorDocument(told(error), log.path).error.code };
+    throw error;
   } finally {
     await renderer.stop();
     await open?.close();
+    outlets.emit({ code: 'run.finished', ...outcome, ms: Math.round(performance.now() - begun), stats: open?.stats ?? {} });
     interrupt.end();
     await outlets.close();
     await log.close();
@@ -74,7 +85,7 @@ export async function withSession<T>(
   }
 }
 
-async function logged<T>(log: LogFile, work: () => Promise<T>): Promise<T> {
+async function logged(log: LogFile, work: () => Promise<number>): Promise<number> {
   try {
     const result = await work();
     log.write({ code: 'ended' });

@@ -1,8 +1,9 @@
-import { mkdtemp, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { main } from '../../../src/cli/main.ts';
+import type { StampedEvent } from '../../../src/engine/events.ts';
 import { loopbackCluster } from '../../helpers/loopback-cluster.ts';
 import { startSshd, type Sshd } from '../../helpers/sshd.ts';
 import { fakeIo, type FakeIo } from '../../unit/init/io.ts';
@@ -31,4 +32,25 @@ test('an interrupt between two stages is no mistake of the program', async () =>
     },
   });
   expect([await slipway('plan', '--events', '-'), io.err()]).toEqual([130, expect.stringContaining('[ABORTED]')]);
+});
+
+const eventsIn = (text: string): StampedEvent[] =>
+  text
+    .trim()
+    .split('\n')
+    .map((line) => JSON.parse(line) as StampedEvent);
+
+test.each([
+  ['status', { ok: true }],
+  ['status --exit-code', { ok: true }],
+  ['verify', { ok: false }],
+  ['kubeconfig', { ok: false, error: 'NOT_INSTALLED' }],
+  ['plan --skip-check nothing', { ok: false, error: 'CHECK_UNKNOWN' }],
+])('the events of %s say once, and last, how it ended', async (words, outcome) => {
+  const file = join(directory, 'events.ndjson');
+  await slipway(...words.split(' '), '--events', file);
+  const events = eventsIn(await readFile(file, 'utf8'));
+  expect(events.slice(events.findIndex(({ code }) => code === 'run.finished'))).toEqual([
+    { code: 'run.finished', ...outcome, time: expect.any(String), ms: expect.any(Number), stats: expect.any(Object) },
+  ]);
 });

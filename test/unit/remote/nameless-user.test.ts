@@ -26,6 +26,7 @@ test('a user without a name opens a cluster, and is known to others by number', 
   const file = join(directory, 'cluster.yaml');
   writeFileSync(file, 'spec: { hosts: [{ address: 10.0.0.11, roles: [control-plane] }] }\n');
   const io = fakeIo({ interactive: false, env: { XDG_STATE_HOME: directory, XDG_CACHE_HOME: directory } });
-  const operator = await withSession('status', { options: globalOptions({ file }), io }, async ({ lock }) => lock.operator);
+  let operator = '';
+  await withSession('status', { options: globalOptions({ file }), io }, async ({ lock }) => ((operator = lock.operator), 0));
   expect(operator).toBe(`${process.getuid!()}@${os.hostname()}`);
 });
