@@ -38,7 +38,19 @@ export interface Pipeline<C, By> {
   explain?: Explain;
 }
 
-export type Finish = { kind: 'unchanged' } | { kind: 'declined'; plan: Plan } | { kind: 'changed'; plan: Plan; outcome: Outcome };
+export type Finish =
+  { kind: 'unchanged' } | { kind: 'declined'; plan: Plan } | { kind: 'changed'; plan: Pick<Plan, 'steps'>; outcome: Pick<Outcome, 'done'> };
+
+/** What two runs of one verb come to, one after the other. */
+export function together(first: Finish, second: Finish): Finish {
+  if (first.kind !== 'changed' || second.kind === 'declined') return second;
+  if (second.kind === 'unchanged') return first;
+  return {
+    kind: 'changed',
+    plan: { steps: [...first.plan.steps, ...second.plan.steps] },
+    outcome: { done: first.outcome.done + second.outcome.done },
+  };
+}
 
 /** gather, check, plan, confirm, lock and re-check, run, verify: in that order, for every verb. */
 export async function runPipeline<C, By>(pipeline: Pipeline<C, By>): Promise<Finish> {

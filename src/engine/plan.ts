@@ -168,4 +168,5 @@ function lasting(action: Desired['action']): unknown {
 }
 
 /** The hosts that a plan has steps on. */
-export const hostsOf = ({ steps }: Plan): string[] => [...new Set(steps.map(({ host }) => host))].filter((host) => host !== OPERATOR);
+export const hostsOf = ({ steps }: Pick<Plan, 'steps'>): string[] =>
+  [...new Set(steps.map(({ host }) => host))].filter((host) => host !== OPERATOR);

@@ -11,7 +11,7 @@ import type { Cluster } from '../config/cluster.ts';
 import { loadCluster } from '../config/load.ts';
 import { writeClusterFile } from '../config/replace.ts';
 import type { LocalHandler } from '../engine/materials.ts';
-import { runPipeline, type Finish } from '../engine/pipeline.ts';
+import { runPipeline, together, type Finish } from '../engine/pipeline.ts';
 import type { SendParameters, SnapshotToRestore } from '../phases/restore-backup.ts';
 import type { RestoreFrom } from '../phases/restore.ts';
 import { accepted, ENCRYPTED_BY, encryptionKeyName } from '../pki/rotation.ts';
@@ -181,7 +181,7 @@ export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: 
   const applied = await apply(open, { confirm: async () => true, restoring: true });
   for (const { name } of etcdMembers(open.cluster))
     await (await open.runner(name)).run(`echo end >>${RESTORED_FROM} && sync ${RESTORED_FROM}`);
-  return applied;
+  return together(finish, applied);
 
   async function send({ host, path }: SendParameters, { progress, signal }: Parameters<LocalHandler>[1]): Promise<void> {
     const script = sh`umask 077\ncat >${path}\n[ "$(sha256sum <${path})" = ${`${sha256}  -`} ]`;

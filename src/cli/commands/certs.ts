@@ -93,11 +93,8 @@ export const useCa: Handler = async ({ args: [name], options: given }, io) => {
   const files = { certificate: (await read('cert'))!, key: await read('key'), chain: await read('chain') };
   return withSession('certs use-ca', { options, io }, async (session) => {
     const { ca, rotated } = await useAuthority(session, { name: authority, files, confirm: confirmPlan(session, { options, io }) });
-    if (rotated === undefined) {
-      await session.settleDisplay();
-      io.stderr.write(`${ca} signs for the ${authority} authority.\n`);
-      return exitCodes.ok;
-    }
+    if (rotated === undefined)
+      return ending(session, { finish: { kind: 'unchanged' }, options, io }, () => `${ca} signs for the ${authority} authority.`);
     const { finish, waitsFor, refused } = rotated;
     return ending(session, { finish, options, io }, (took) =>
       [waitsFor ? firstOf(waitsFor, took) : `${ca} signs for the ${authority} authority, after ${took}.`, ...newKubeconfigs(refused)].join(

@@ -2,8 +2,10 @@ import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
+import { execa } from 'execa';
 import { main } from '../../../src/cli/main.ts';
 import type { StampedEvent } from '../../../src/engine/events.ts';
+import { documentIn } from '../../helpers/documents.ts';
 import { loopbackCluster } from '../../helpers/loopback-cluster.ts';
 import { startSshd, type Sshd } from '../../helpers/sshd.ts';
 import { fakeIo, type FakeIo } from '../../unit/init/io.ts';
@@ -53,4 +55,12 @@ test.each([
   expect(events.slice(events.findIndex(({ code }) => code === 'run.finished'))).toEqual([
     { code: 'run.finished', ...outcome, time: expect.any(String), ms: expect.any(Number), stats: expect.any(Object) },
   ]);
+});
+
+test('certs use-ca prints its document also where no host is changed', async () => {
+  const [cert, key] = [join(directory, 'ca.crt'), join(directory, 'ca.key')];
+  const authority = 'req -x509 -newkey rsa:2048 -nodes -days 3650 -subj /CN=ours -addext keyUsage=keyCertSign'.split(' ');
+  await execa('openssl', [...authority, '-out', cert, '-keyout', key]);
+  expect(await slipway('certs', 'use-ca', 'etcd', '--cert', cert, '--key', key, '-o', 'json')).toBe(0);
+  expect(documentIn(io.out())).toMatchObject({ kind: 'Run', result: 'unchanged' });
 });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SlipwayError } from '../../../src/base/errors.ts';
 import { HOLDER_PROBE, takeLock } from '../../../src/engine/lock.ts';
-import { runPipeline, type Pipeline } from '../../../src/engine/pipeline.ts';
+import { runPipeline, together, type Pipeline } from '../../../src/engine/pipeline.ts';
 import type { Plan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import type { Desired } from '../../../src/engine/step.ts';
@@ -81,6 +81,13 @@ test('gathers, checks, asks, runs and verifies, in that order, and gives the loc
   expect(called).toEqual(['gather', 'check', 'confirm', 'verify changed']);
   expect(existsSync(join(root, 'done-b'))).toBe(true);
   await expectUnlocked();
+});
+
+test('two runs of one verb count as one, also where the second finds nothing to do', async () => {
+  const first = await runPipeline(pipeline([[want('a/1', 'true')]]));
+  const second = await runPipeline(pipeline([[want('b/1', 'true')]]));
+  expect(together(first, { kind: 'unchanged' })).toBe(first);
+  expect(together(first, second)).toMatchObject({ plan: { steps: [{ host: 'a' }, { host: 'b' }] }, outcome: { done: 2 } });
 });
 
 test('an empty plan asks nobody, and looks', async () => {
