@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto';
+import { rmSync } from 'node:fs';
 import { open, readFile, readdir, readlink, rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -34,11 +35,18 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
       await rm(path, { force: true });
       throw error;
     });
-    if (holder === undefined) return () => rm(path, { force: true });
+    if (holder === undefined) return releasing(path);
     await rm(path, { force: true });
     if (attempt === 5) throw locked(directory, holder);
     await delay(20 * attempt + Math.random() * 50);
   }
+}
+
+/** A program that leaves at once takes its claim along: from another machine or container nobody could tell that it is dead. */
+function releasing(path: string): () => Promise<void> {
+  const atExit = (): void => rmSync(path, { force: true });
+  process.once('exit', atExit);
+  return () => rm(path, { force: true }).finally(() => process.off('exit', atExit));
 }
 
 async function livingClaim(directory: string, mine: string): Promise<string | undefined> {

@@ -100,6 +100,11 @@ describe('a process killed while it writes', () => {
   });
 });
 
+test('a process that leaves at once leaves no claim, which another container would take for a living one', async () => {
+  expect(await finished(start('leave'))).toBe('130');
+  expect(await readdir(join(directory, 'lock'))).toEqual([]);
+});
+
 test('processes that want to write at once do so one after the other', async () => {
   const counter = join(directory, '..', 'counter');
   await writeFile(counter, '0');

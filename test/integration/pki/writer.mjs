@@ -1,7 +1,7 @@
-// Usage: writer.mjs ROOMS DIRECTORY fill KILL-AT | encrypt KILL-AT | decrypt KILL-AT | count FILE | hold
+// Usage: writer.mjs ROOMS DIRECTORY fill KILL-AT | encrypt KILL-AT | decrypt KILL-AT | count FILE | hold | leave
 // fill: fills the state directory and dies by SIGKILL before its KILL-AT-th operation on a file, a write being cut in half; prints how many it needed.
 // encrypt, decrypt: do that with PASSPHRASE, and die in the same way.
-// count: adds one to the number in FILE under the lock. hold: takes the lock, says so, and never lets go.
+// count: adds one to the number in FILE under the lock. hold: takes the lock, says so, and never lets go. leave: takes it, and exits.
 import { open as openFile } from 'node:fs/promises';
 import files from 'node:fs/promises';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -84,6 +84,10 @@ const modes = {
     await delay(5);
     writeFileSync(argument, String(before + 1));
     await state.close();
+  },
+  async leave() {
+    await (await openState(directory, { cluster: 'prod' })).lock();
+    process.exit(130);
   },
   async hold() {
     await (await openState(directory, { cluster: 'prod' })).lock();
