@@ -7,6 +7,8 @@ export interface Io {
   stdout: Writable;
   stderr: Writable;
   stdin: Readable;
+  /** Standard output, where --events - has it to itself: `stdout` leads to standard error then. */
+  events?: Writable;
   env: Readonly<Record<string, string | undefined>>;
   /** Variables with our passwords and passphrases. They are not in `env`, which other programs are given. */
   secrets: Readonly<Record<string, string | undefined>>;

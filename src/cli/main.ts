@@ -49,7 +49,8 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
         const options = command.opts();
         const [run, { optimiseLate }] = await Promise.all([spec.load(), import('../base/optimiser.ts')]);
         optimiseLate();
-        code = await run({ args, options }, options['quiet'] === true ? withoutProgress(io) : io);
+        const own = options['events'] === '-' ? besideEvents(io) : io;
+        code = await run({ args, options }, options['quiet'] === true ? withoutProgress(own) : own);
       });
     }
   }
@@ -99,6 +100,9 @@ async function tellPrograms(error: unknown, { argv, io }: Call, logPath?: string
   const [{ errorDocument }, { asDocument }] = await Promise.all([import('./result/error-document.ts'), import('./result/formatted.ts')]);
   io.stdout.write(asDocument(form as 'json', errorDocument(error, logPath)));
 }
+
+/** No text stands between the lines of JSON. */
+const besideEvents = (io: Io): Io => ({ ...io, events: io.stdout, stdout: io.stderr, color: { ...io.color, stdout: io.color.stderr } });
 
 /** What --quiet leaves: the result, and errors. Nobody can be asked who sees no question. */
 const withoutProgress = (io: Io): Io => ({

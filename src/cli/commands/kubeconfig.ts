@@ -22,6 +22,13 @@ import { document } from '../writer.ts';
 export const kubeconfig: Handler = async ({ options: given }, io) => {
   const spec = specOf(given);
   const file = fileOf(given, io);
+  // Standard error is what CI systems keep and show: no place for a key.
+  if (file === undefined && given['events'] === '-')
+    throw new SlipwayError('--events - and the kubeconfig both want standard output', {
+      code: 'OUTPUT_CONFLICT',
+      category: 'usage',
+      hint: 'write one of them to a file: --out FILE, or --events FILE',
+    });
   return withSession('kubeconfig', { options: globalOptions(given), io }, async ({ cluster, state }) => {
     if (!state.inventory().authorities.kubernetes) {
       throw new SlipwayError(`cluster ${cluster.name} has no certificate authority yet`, {

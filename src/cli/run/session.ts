@@ -51,7 +51,7 @@ export async function withSession(
   const log = openLogFile(io, { verb, now: new Date() });
   log.write({ code: 'opened', cluster: loaded.cluster.name, file: resolve(options.file), version: ownVersion() } satisfies Opened);
   const renderer = await createRenderer(io, { ...options, onFault: (message) => log.write({ code: 'display', message }) });
-  const outlets = eventOutlets({ renderer, log, events: options.events, stdout: io.stdout });
+  const outlets = eventOutlets({ renderer, log, events: options.events, stdout: io.events ?? io.stdout });
   const interrupt = stopOnInterrupt(io, { stopping: () => renderer.stopping(), logPath: log.path });
   const begun = performance.now();
   let open: OpenCluster | undefined;

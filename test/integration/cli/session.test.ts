@@ -64,3 +64,13 @@ test('certs use-ca prints its document also where no host is changed', async () 
   expect(await slipway('certs', 'use-ca', 'etcd', '--cert', cert, '--key', key, '-o', 'json')).toBe(0);
   expect(documentIn(io.out())).toMatchObject({ kind: 'Run', result: 'unchanged' });
 });
+
+test('--events - has standard output to itself, and the result is still shown', async () => {
+  await slipway('status', '--events', '-', '--quiet');
+  expect(eventsIn(io.out()).at(-1)).toMatchObject({ code: 'run.finished' });
+  expect(io.err()).toContain('nothing is installed yet');
+});
+
+test('--events - sends no kubeconfig to standard error', async () => {
+  expect([await slipway('kubeconfig', '--events', '-'), io.err()]).toEqual([3, expect.stringContaining('[OUTPUT_CONFLICT]')]);
+});
