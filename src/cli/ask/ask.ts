@@ -1,26 +1,35 @@
-import inquirer from 'inquirer';
 import { SlipwayError } from '../../base/errors.ts';
-import { shown } from '../writer.ts';
+import { hide } from '../../base/secrets.ts';
+import type { Io } from '../io.ts';
+import { interruptible } from '../run/interrupt.ts';
+import { screen, shown } from '../writer.ts';
 
-/** A question whose answer is typed, a text. Ctrl-C at the question means that nothing was wanted. */
-export async function askText(message: string): Promise<string> {
-  const { answer } = await asking(inquirer.prompt<{ answer: string }>([{ type: 'input', name: 'answer', message: shown(message) }]));
-  return answer.trim();
-}
+/** A question whose answer is typed, a text. */
+export const askText = async (io: Io, message: string): Promise<string> => (await asking<string>(io, message, { type: 'input' })).trim();
 
-/** A yes-or-no question; no is the default. Ctrl-C at the question means that nothing was wanted. */
-export async function ask(message: string): Promise<boolean> {
-  const { answer } = await asking(
-    inquirer.prompt<{ answer: boolean }>([{ type: 'confirm', name: 'answer', default: false, message: shown(message) }]),
-  );
+/** A yes-or-no question; no is the default. */
+export const ask = (io: Io, message: string): Promise<boolean> => asking(io, message, { type: 'confirm', default: false });
+
+/** A question whose answer is shown neither now nor later. */
+export async function askSecret(io: Io, message: string): Promise<string> {
+  const answer = await asking<string>(io, message, { type: 'password', mask: '*' });
+  hide(answer);
   return answer;
 }
 
-async function asking<T>(answer: Promise<T>): Promise<T> {
+type Kind = { type: 'input' } | { type: 'confirm'; default: boolean } | { type: 'password'; mask: string };
+
+/** On standard error: standard output may be a file. Ctrl-C or a signal at the question means that nothing was wanted. */
+async function asking<T>(io: Io, message: string, kind: Kind): Promise<T> {
+  const { createPromptModule } = await import('inquirer');
   try {
-    return await answer;
+    const { answer } = await interruptible(io, (signal) => {
+      const prompt = createPromptModule({ input: io.stdin, output: screen(io.stderr), signal });
+      return prompt<{ answer: T }>([{ ...kind, name: 'answer', message: shown(message) }]);
+    });
+    return answer as T;
   } catch (error) {
-    if (error instanceof Error && error.name === 'ExitPromptError')
+    if (error instanceof Error && ['ExitPromptError', 'AbortPromptError'].includes(error.name))
       throw new SlipwayError('nothing was changed', { code: 'ABORTED', category: 'aborted', cause: error });
     throw error;
   }

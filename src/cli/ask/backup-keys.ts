@@ -4,6 +4,7 @@ import { messageOf, SlipwayError } from '../../base/errors.ts';
 import { hide } from '../../base/secrets.ts';
 import type { GlobalOptions } from '../commands/options.ts';
 import type { Io } from '../io.ts';
+import { askSecret } from './ask.ts';
 
 /** What has a passphrase, and which variables of the environment have it, or name a file that has it. */
 const locked = {
@@ -54,15 +55,9 @@ export async function askPassphrase(kind: 'new' | 'known', { options, io, of = '
       `nobody can be asked for the passphrase of ${what}: there is no terminal`,
       `Set ${variable}${kind === 'new' ? otherwise : ''}`,
     );
-  const { default: inquirer } = await import('inquirer');
-  const type = async (message: string): Promise<string> => {
-    const { answer } = await inquirer.prompt<{ answer: string }>([{ type: 'password', name: 'answer', mask: '*', message }]);
-    hide(answer);
-    return answer;
-  };
-  const passphrase = await type(`Passphrase of ${what}:`);
+  const passphrase = await askSecret(io, `Passphrase of ${what}:`);
   if (passphrase === '') throw refuse('an empty passphrase protects nothing', 'Run the command again.');
-  if (kind === 'new' && (await type('The same again:')) !== passphrase)
+  if (kind === 'new' && (await askSecret(io, 'The same again:')) !== passphrase)
     throw refuse('the two passphrases are not the same', 'Run the command again.');
   if (of === 'state') typed.set(io.secrets, passphrase);
   return passphrase;

@@ -1,6 +1,7 @@
 import { SlipwayError } from '../../base/errors.ts';
 import type { Io } from '../io.ts';
 import type { GlobalOptions } from '../commands/options.ts';
+import { askText } from './ask.ts';
 
 export interface NameQuestion {
   /** The cluster's name, which is to be typed. */
@@ -27,8 +28,7 @@ export async function confirmByName(
       hint: `--confirm ${name} does, and only that: --yes is not enough for this`,
     });
   }
-  const { askText } = await import('./ask.ts');
-  if ((await askText(`${warning} Type its name, ${name}, to go on:`)) === name) return true;
+  if ((await askText(io, `${warning} Type its name, ${name}, to go on:`)) === name) return true;
   io.stderr.write('That is not its name; nothing was changed.\n');
   return false;
 }

@@ -5,6 +5,7 @@ import type { Io } from '../io.ts';
 import { planText } from '../result/plan-text.ts';
 import type { CommandSession } from '../run/session.ts';
 import { painter } from '../style.ts';
+import { ask } from './ask.ts';
 
 interface Confirming {
   options: GlobalOptions;
@@ -28,7 +29,9 @@ export function confirmPlan({ settleDisplay }: CommandSession, { options, io, no
         hint: 'look at it with slipway plan, then run the command with --yes',
       });
     }
-    const { ask } = await import('./ask.ts');
-    return ask(`Do this to ${limit === undefined ? `the ${cluster.hosts.length} hosts` : limit.join(', ')} of cluster ${cluster.name}?`);
+    return ask(
+      io,
+      `Do this to ${limit === undefined ? `the ${cluster.hosts.length} hosts` : limit.join(', ')} of cluster ${cluster.name}?`,
+    );
   };
 }

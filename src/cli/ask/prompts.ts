@@ -2,7 +2,7 @@ import { hide } from '../../base/secrets.ts';
 import type { Prompts, SecretQuestion } from '../../remote/target.ts';
 import type { GlobalOptions } from '../commands/options.ts';
 import type { Io } from '../io.ts';
-import { shown } from '../writer.ts';
+import { ask, askSecret } from './ask.ts';
 
 /** For runs without a person: what a CI system keeps as its secrets. */
 const variables = {
@@ -35,31 +35,18 @@ export function prompts(
       }
       if (!askable) return undefined;
       await settle();
-      const { default: inquirer } = await import('inquirer');
-      const { answer } = await inquirer.prompt<{ answer: string }>([
-        { type: 'password', name: 'answer', mask: '*', message: shown(`${kind.replace('-', ' ')} for ${subject} (${host})`) },
-      ]);
-      hide(answer);
-      return answer;
+      return askSecret(io, `${kind.replace('-', ' ')} for ${subject} (${host})`);
     },
     async sameForAll({ kind, user }) {
       if (!askable || io.confided !== undefined || io.secrets[variables[kind]]) return false;
       await settle();
-      const { default: inquirer } = await import('inquirer');
-      const { answer } = await inquirer.prompt<{ answer: boolean }>([
-        { type: 'confirm', name: 'answer', default: false, message: shown(`The same ${kind.replace('-', ' ')} for all hosts of ${user}?`) },
-      ]);
-      return answer;
+      return ask(io, `The same ${kind.replace('-', ' ')} for all hosts of ${user}?`);
     },
     async hostKey({ host, address, type, fingerprint }) {
       if (!askable || options.yes) return false;
       await settle();
-      const { default: inquirer } = await import('inquirer');
       io.stderr.write(`${host} (${address}) is not known yet. Its ${type} key is ${fingerprint}\n`);
-      const { answer } = await inquirer.prompt<{ answer: boolean }>([
-        { type: 'confirm', name: 'answer', default: false, message: 'Is that its key?' },
-      ]);
-      return answer;
+      return ask(io, 'Is that its key?');
     },
   };
 }
