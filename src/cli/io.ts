@@ -1,4 +1,6 @@
+import { closeSync } from 'node:fs';
 import type { Readable, Writable } from 'node:stream';
+import { isatty } from 'node:tty';
 import { takeSecrets } from '../base/secrets.ts';
 import type { SecretQuestion } from '../remote/target.ts';
 
@@ -20,9 +22,11 @@ export interface Io {
   animated: boolean;
   /** Colours may be used on standard error and standard output. */
   color: { stderr: boolean; stdout: boolean };
-  /** Calls back on every Ctrl-C (or SIGTERM) until the returned function is called. */
+  /** Calls back on every Ctrl-C (or SIGTERM) until the returned function is called; also when the terminal hangs up, unless it has called before. */
   onInterrupt(callback: () => void): () => void;
 }
+
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 export function processIo(): Io {
   const { stdout, stderr, stdin, env } = process;
@@ -32,12 +36,16 @@ export function processIo(): Io {
     if (env['FORCE_COLOR'] && env['FORCE_COLOR'] !== '0') return true;
     return stream.isTTY && !dumb;
   };
-  // Whoever reads may stop reading (`| head`): what is under way goes on all the same.
+  // Whoever reads may stop reading (`| head`), and a terminal may be gone: what is under way is not cut off by that.
   const unread = (error: NodeJS.ErrnoException): void => {
-    if (error.code !== 'EPIPE') throw error;
+    if (error.code !== 'EPIPE' && error.code !== 'EIO') throw error;
   };
   stdout.on('error', unread);
   stderr.on('error', unread);
+  // Node.js undoes what nohup has set. What shows of nohup is that nothing is written to a terminal: then none is missed.
+  const watched = stdout.isTTY || stderr.isTTY;
+  if (!watched) process.on('SIGHUP', () => {});
+  closeDeadTerminalsAtExit();
   return {
     stdout,
     stderr,
@@ -48,12 +56,21 @@ export function processIo(): Io {
     animated: stderr.isTTY === true && !dumb && !env['CI'],
     color: { stderr: colored(stderr), stdout: colored(stdout) },
     onInterrupt(callback) {
-      process.on('SIGINT', callback);
-      process.on('SIGTERM', callback);
-      return () => {
-        process.off('SIGINT', callback);
-        process.off('SIGTERM', callback);
+      let called = false;
+      const heard = (signal: NodeJS.Signals): void => {
+        // One hang-up is told by the shell and by the kernel, and is nobody's wish to leave at once.
+        if (signal === 'SIGHUP' && (called || !watched)) return;
+        called = true;
+        callback();
       };
+      for (const signal of SIGNALS) process.on(signal, heard);
+      return () => SIGNALS.forEach((signal) => process.off(signal, heard));
     },
   };
+}
+
+/** At its end Node.js puts back the settings of terminals that are still open, and aborts where one has hung up. */
+function closeDeadTerminalsAtExit(): void {
+  const terminals = [0, 1, 2].filter(isatty);
+  process.once('exit', () => terminals.filter((descriptor) => !isatty(descriptor)).forEach(closeSync));
 }
