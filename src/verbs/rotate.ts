@@ -2,7 +2,7 @@ import { rotate as playbook } from '../../playbooks/rotate.ts';
 import { isSlipwayError, SlipwayError } from '../base/errors.ts';
 import { list } from '../base/words.ts';
 import type { LocalHandler } from '../engine/materials.ts';
-import { runPipeline, type Finish } from '../engine/pipeline.ts';
+import { runPipeline, together, type Finish } from '../engine/pipeline.ts';
 import { OPERATOR } from '../engine/step.ts';
 import type { Context } from '../phases/context/context.ts';
 import { advance } from '../phases/context/operator.ts';
@@ -119,7 +119,7 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
     left = left.filter((name) => !done.includes(name) && !isHeld(name) && !paused.includes(name));
     if (left.length === 0) break;
     try {
-      finish = await run(left);
+      finish = together(finish, await run(left));
     } catch (error) {
       // All hosts accept the new authority by now: what is left is for somebody else to sign.
       if (!agreed || !isUnsigned(error)) throw error;
