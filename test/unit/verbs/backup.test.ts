@@ -47,7 +47,7 @@ describe('after a rollback, which leaves etcd at the newer minor,', () => {
       ...{ cluster: { ...context.cluster, hosts: context.cluster.hosts.slice(0, 1) }, restoredEtcd, emit: () => {} },
       runner: async () => ({ run: async () => ({ stdout: `${facts}=====state=====\n=====stamp=====\n` }) }),
       store: { known: async (artefacts: readonly Artefact[]) => artefacts },
-      state: { inventory: () => ({ secrets: {} }) },
+      state: { inventory: () => ({ authorities: {}, secrets: {} }) },
     } as unknown as GatherOptions);
     expect(found.hostVersions!['cp-1']!.etcd).toBe(version);
     expect(found.lock.artifacts).toContainEqual(expect.objectContaining({ name: 'etcd', version }));
