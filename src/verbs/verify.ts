@@ -10,6 +10,7 @@ import { registeredNodes } from '../view/nodes.ts';
 import { runningOn } from '../view/running.ts';
 import { versionHint } from './guards/changes.ts';
 import { identityProblem } from './guards/identity.ts';
+import { knownName } from './guards/known-nodes.ts';
 import type { OpenCluster } from './open/cluster.ts';
 
 /** Seconds for a cluster that is said to run. */
@@ -128,7 +129,7 @@ function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, 
     cluster: { ...context.cluster, hosts },
     leftOut: context.cluster.hosts
       .filter((host) => !hosts.includes(host) && !unread.some((one) => one.host.name === host.name))
-      .map(({ name }) => name),
+      .map((host) => knownName(context, host) ?? host.name),
     statesAreCurrent: current,
     identityProblem: problem,
     versionHint: current ? versionHint(context) : undefined,

@@ -136,3 +136,14 @@ describe('a host that lets us in, and hangs', () => {
     expect([problem, Object.keys(files)]).toEqual([error, expect.arrayContaining(['cp-2/log.txt'])]);
   });
 });
+
+test('the node of a host that a limit leaves unread is no stranger, though the file has no name for it', async () => {
+  const all = running();
+  const { name, ...last } = all.cluster.hosts.at(-1)!;
+  const { [name]: _, ...facts } = all.facts;
+  const hosts = [...all.cluster.hosts.slice(0, -1), { ...last, name: last.address, named: false }];
+  const context = { ...all, cluster: { ...all.cluster, hosts }, facts, nodeNames: { [last.address]: name } };
+  const isStranger = async (known: Context): Promise<boolean> =>
+    JSON.stringify(await verify(opened(known, { nodes: all.states['cp-1']!.probes[NODES_PROBE.name]! }), { deep: false })).includes('not in the cluster file');
+  expect([await isStranger(context), await isStranger({ ...context, nodeNames: {} })]).toEqual([false, true]);
+});
