@@ -1,10 +1,16 @@
 import * as z from 'zod';
+import { sh, type Shell } from '../../base/quote.ts';
 import { isControlPlane, isNode, KUBECTL } from '../../components/topology.ts';
+import type { Host } from '../../config/cluster.ts';
 import { readAnswer } from '../../view/answer.ts';
 import { asked } from './health.ts';
 import { count, failing, notTried, verdict, type VerifyCheck } from './verify.ts';
 
 const metricsSchema = z.object({ items: z.array(z.object({ metadata: z.object({ name: z.string() }) })) });
+
+/** Succeeds when the answer in `s_said` has each of them. Counting would not do: under a limit it has others, too. */
+const namesAll = (nodes: readonly Host[]): Shell =>
+  sh`[ "$(printf '%s' "$s_said" | grep -o '"name":"[^"]*"' | cut -d '"' -f 4 | sort -u | grep -cxF ${nodes.map(({ name }) => name).join('\n')})" = ${nodes.length} ]`;
 
 export const metrics: VerifyCheck = {
   id: 'metrics',
@@ -14,7 +20,7 @@ export const metrics: VerifyCheck = {
   probe: (host, { cluster, patience }) =>
     isControlPlane(host)
       ? `s_end=$(($(date +%s) + ${patience}))
-until s_said=$(${KUBECTL} get --raw /apis/metrics.k8s.io/v1beta1/nodes --request-timeout=5s 2>&1) && [ "$(printf '%s' "$s_said" | grep -o '"timestamp"' | wc -l)" -ge ${cluster.hosts.filter(isNode).length} ]; do
+until s_said=$(${KUBECTL} get --raw /apis/metrics.k8s.io/v1beta1/nodes --request-timeout=5s 2>&1) && ${namesAll(cluster.hosts.filter(isNode))}; do
   [ "$(date +%s)" -lt "$s_end" ] || break
   sleep 0.5
 done

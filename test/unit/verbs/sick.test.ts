@@ -144,6 +144,8 @@ test('the node of a host that a limit leaves unread is no stranger, though the f
   const hosts = [...all.cluster.hosts.slice(0, -1), { ...last, name: last.address, named: false }];
   const context = { ...all, cluster: { ...all.cluster, hosts }, facts, nodeNames: { [last.address]: name } };
   const isStranger = async (known: Context): Promise<boolean> =>
-    JSON.stringify(await verify(opened(known, { nodes: all.states['cp-1']!.probes[NODES_PROBE.name]! }), { deep: false })).includes('not in the cluster file');
+    JSON.stringify(await verify(opened(known, { nodes: all.states['cp-1']!.probes[NODES_PROBE.name]! }), { deep: false })).includes(
+      'not in the cluster file',
+    );
   expect([await isStranger(context), await isStranger({ ...context, nodeNames: {} })]).toEqual([false, true]);
 });
