@@ -81,6 +81,8 @@ function ownerComplaint(context: Context, host: Host): string | undefined {
   if (was === name) return undefined;
   const owner = others.find((one) => knownName(context, one) === name);
   if (owner) return wasRead(context, owner) ? undefined : `${name} is that of ${owner.address}, and it is ${address} that says so`;
+  // Addresses may have been handed on from one host to the next.
+  if (others.some((one) => claimedName(context.facts[one.name]) === was)) return undefined;
   const nodes = registeredNodes(context);
   return was !== undefined && nodes?.has(was) && nodes.has(name) ? `${name} is that of another node: ${address} is ${was}` : undefined;
 }

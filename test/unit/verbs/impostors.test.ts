@@ -158,6 +158,9 @@ describe('what the state directory knows of hosts', () => {
     const context = claiming('w-2');
     const all = context.cluster.hosts.with(2, { ...context.cluster.hosts[2]!, privateAddress: '10.0.0.22', located: true });
     expect(refusal({ ...context, nodeNames: {}, cluster: { ...context.cluster, hosts: all } })).toMatch(/w-2 is that of w-2.example/);
+    // One of the two has left.
+    const twice = { ...inventory, certificates: { 'w-9/kubelet-server': issued('10.0.0.22'), ...inventory.certificates } };
+    expect(refusal({ ...context, nodeNames: {}, inventory: twice, cluster: { ...context.cluster, hosts: all } })).toBeUndefined();
   });
 
   test('lets no other node be removed in the place of a host', () => {
@@ -170,6 +173,7 @@ describe('what the state directory knows of hosts', () => {
   test.each([
     ['a host move', { 'old.example': 'w-1' }],
     ['a host move to where a removed one was', { 'old.example': 'w-1', 'w-1.example': 'w-9' }],
+    ['a host move to where another one was', { 'old.example': 'w-1', 'w-1.example': 'w-2' }],
     ['two hosts exchange their addresses', { 'w-1.example': 'w-2', 'w-2.example': 'w-1' }],
   ])('lets %s', (_, before) => {
     const context = told({ w1: { cluster: { host: 'w-1' } }, states });
