@@ -2,6 +2,7 @@ import { gatherErrors, SlipwayError } from '../base/errors.ts';
 import { kubelet } from '../components/kubelet.ts';
 import type { Ended } from '../engine/phase.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
+import { keepingVersions } from '../phases/context/versions.ts';
 import { ours } from '../phases/reset/ours.ts';
 import { registerStep, revivedStep, unitStep } from '../phases/steps/step-ids.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -13,10 +14,11 @@ type Verification = (ended: Ended<Context>, open: OpenCluster) => Promise<void>;
 export const everythingWorks: Verification = async ({ context, steps }, open) =>
   verifyCluster(open, { context: withNewCertificates(context, open), quick: steps.length === 0 });
 
-/** The same of a cluster without the hosts that have left it. */
+/** The same of a cluster without the hosts that have left it, in the versions that it has: a host may be taken out in the middle of an upgrade. */
 export const theRestWorks: Verification = async ({ context, steps }, open) => {
   const hosts = context.cluster.hosts.filter(({ name }) => !context.limit?.includes(name));
-  if (steps.length > 0) await verifyCluster(open, { context: { ...context, cluster: { ...context.cluster, hosts } }, quick: false });
+  if (steps.length > 0)
+    await verifyCluster(open, { context: { ...keepingVersions(context), cluster: { ...context.cluster, hosts } }, quick: false });
 };
 
 /** Pods that try everything out would be more of a disturbance than most repairs; a node that was away is told by nothing less. */

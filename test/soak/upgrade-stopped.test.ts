@@ -47,3 +47,10 @@ test('the way back does not wait for a kubelet that hangs', async () => {
   expect([await kubeletVersions(lab), await cordoned()]).toEqual([`v${OLD} v${OLD} v${OLD}`, '']);
   await lab.ok('verify');
 });
+
+test('a host is taken out of a cluster that has another version than its file', async () => {
+  const file = join(lab.directory, 'cluster.yaml');
+  await writeFile(file, (await readFile(file, 'utf8')).replace(OLD, NEW));
+  await lab.ok('remove', 'w-2', '--yes');
+  expect(await kubeletVersions(lab)).toBe(`v${OLD} v${OLD}`);
+});

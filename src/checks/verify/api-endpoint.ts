@@ -1,4 +1,4 @@
-import { sh } from '../../base/quote.ts';
+import { sh, type Shell } from '../../base/quote.ts';
 import { ENDPOINT_BACKEND, ENDPOINT_SOCKET } from '../../components/api-endpoint.ts';
 import { API_ENDPOINT_PORT, controlPlanes, isNode } from '../../components/topology.ts';
 import { asked } from './health.ts';
@@ -36,7 +36,11 @@ export const apiEndpoint: VerifyCheck = {
     if (!isNode(host)) return undefined;
     const { endpoint } = cluster.api;
     const [address, port] = endpoint === 'node-local' ? ['127.0.0.1', API_ENDPOINT_PORT] : [endpoint.host, endpoint.port];
-    return `s_servers() { ${endpoint === 'node-local' ? SERVERS : ':'}; }
+    // Nobody waits for a control plane that the run has gone on without.
+    const judged: Shell = sh`grep -xF ${controlPlanes(cluster)
+      .flatMap(({ name }) => [`${name} up`, `${name} down`])
+      .join('\n')}`;
+    return `s_servers() { ${endpoint === 'node-local' ? `${SERVERS} | ${judged}` : ':'}; }
 s_end=$(($(date +%s) + ${patience}))
 until s_said=$(${sh`s_get ${address} ${port}`} /readyz); s_seen=$(s_servers); case $s_said,$s_seen in *' down'*) false ;; HTTP*) true ;; *) false ;; esac || [ "$(date +%s)" -ge "$s_end" ]; do sleep 0.3; done
 printf '%s\\n@servers\\n%s\\n' "$s_said" "$s_seen"`;

@@ -71,7 +71,7 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
       );
     const size = Math.max(0, ...(views[0]?.statuses ?? []).map(({ Status }) => Status.dbSize));
     return verdict(findings, {
-      message: `${count(hosts.length, 'member')}, ${Math.ceil(size / 2 ** 20)} MiB`,
+      message: `${count(views[0]?.members.length ?? hosts.length, 'member')}, ${Math.ceil(size / 2 ** 20)} MiB`,
       data: { members: views[0]?.members.map(({ name }) => name), bytes: size },
     });
   },

@@ -2,7 +2,7 @@ import { flannelLinks } from '../../components/flanneld.ts';
 import { sha256Of } from '../../base/digest.ts';
 import { groupBy } from '../../base/group.ts';
 import { once } from '../../base/once.ts';
-import { quote, sh } from '../../base/quote.ts';
+import { quote, sh, type Shell } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import { networkOf, parseNetwork } from '../../config/addresses.ts';
 import type { Host } from '../../config/cluster.ts';
@@ -28,10 +28,11 @@ export const flannel: VerifyCheck = {
       return digestProbe(host, context);
     const routes = `ip -4 route show root ${quote(cluster.network.podCidr)}`;
     const peers = cluster.hosts.filter((other) => isNode(other) && other.name !== host.name).map(nodeAddress);
-    // Routes to nodes that are not looked at count as well; a tunnel's table says whose they are.
+    // Routes to nodes that are not looked at count as well; their gateways, or a tunnel's table, say whose they are.
+    const ways: Shell = backend === 'vxlan' ? `bridge fdb show dev ${flannelLinks.vxlan}` : routes;
     const known =
-      backend === 'vxlan' && peers.length > 0
-        ? `[ "$(bridge fdb show dev ${flannelLinks.vxlan} 2>/dev/null | sed -n 's/.* dst \\([0-9.]*\\).*/\\1/p' | sort -u | grep -cxF ${sh`${peers.flatMap((peer) => ['-e', peer])}`})" -ge ${peers.length} ] && `
+      !hasOneRoute(cluster) && peers.length > 0
+        ? `[ "$(${ways} 2>/dev/null | sed -nE 's/.* (dst|via) ([0-9.]*).*/\\2/p' | sort -u | grep -cxF ${sh`${peers.flatMap((peer) => ['-e', peer])}`})" -ge ${peers.length} ] && `
         : '';
     const others = hasOneRoute(cluster) ? Math.min(1, peers.length) : peers.length;
     return `s_end=$(($(date +%s) + ${patience}))

@@ -84,6 +84,7 @@ wait`;
       'observer',
       'probe api-endpoint',
       'probe flannel',
+      'probe metrics',
       'probe nodes',
       'probes of a host',
       'station',
