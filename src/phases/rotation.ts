@@ -34,20 +34,11 @@ export const rotation: Phase<Context> = {
         lane: 'api',
       });
     const served = controlPlanes(context.cluster).map((host) => servesStep(host, kubeApiserver));
-    if (isDropped('service-account.key'))
+    if (READ_BY_SERVICES.some(isDropped) || replacesEnded(context, 'kubernetes'))
       steps.push({
-        id: stepId(observer.name, 'rotation', 'tokens'),
+        id: stepId(observer.name, 'rotation', 'services'),
         host: observer.name,
-        summary: 'start cluster services anew, whose tokens are not accepted any more',
-        action: { kind: 'script', script: RESTART_OWN },
-        lane: 'api',
-        after: served,
-      });
-    if (replacesEnded(context, 'kubernetes'))
-      steps.push({
-        id: stepId(observer.name, 'rotation', 'authority'),
-        host: observer.name,
-        summary: 'start cluster services anew, which know no authority but one that has ended',
+        summary: 'start cluster services anew, which have read tokens and authorities of before',
         action: { kind: 'script', script: RESTART_OWN },
         lane: 'api',
         after: [...served, ...controlPlanes(context.cluster).map((host) => revivedStep(host, 'servers'))],
@@ -64,6 +55,12 @@ export const rotation: Phase<Context> = {
     return steps;
   },
 };
+
+/**
+ * Their tokens are refused at once. Authorities they read again every five minutes (client-go, transport/ca_rotation.go): the former one vouches for its
+ * successor meanwhile, and for none that another rotation brings.
+ */
+const READ_BY_SERVICES: readonly Rotatable[] = ['service-account.key', 'kubernetes', 'kubelet-server'];
 
 /** API servers add to what the ConfigMap has, and write it anew when it is gone. */
 const TOLD: readonly Authority[] = ['kubernetes', 'kubelet-client', 'front-proxy'];

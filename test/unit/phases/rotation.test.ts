@@ -102,7 +102,14 @@ test('a rotation of keys restarts API servers alone, and what signs; the old enc
   expect(last.find(({ id }) => id === 'operator/issue-certificates/cluster')!.needs).toEqual(['operator/rotation/rewritten']);
   // CoreDNS has a token that the old key has signed.
   const servers = ['cp-1', 'w-1'].map((host) => `${host}/kube-apiserver/serves`);
-  expect(last.find(({ id }) => id === 'cp-1/rotation/tokens')!.needs).toEqual(servers);
+  expect(last.find(({ id }) => id === 'cp-1/rotation/services')!.needs).toEqual(servers);
+});
+
+test('cluster services start anew when an authority is dropped that they have read', () => {
+  const restarts = (stages: number, name: Rotatable): boolean => planned(stages, [name]).some(({ id }) => id === 'cp-1/rotation/services');
+  expect([restarts(2, 'kubernetes'), restarts(2, 'kubelet-server')]).toEqual([true, true]);
+  expect([restarts(1, 'kubernetes'), restarts(2, 'etcd')]).toEqual([false, false]);
+  expect(stuck(planned(2, authorities))).toEqual([]);
 });
 
 test('hosts to which a stage had not come are not taken for those of another cluster', () => {
@@ -132,7 +139,7 @@ test('kubelets drop what they have renewed once their authority was replaced, an
 test('cluster services start anew also when the run that dropped the key of their tokens was interrupted', () => {
   const restarts = (stages: number): boolean => {
     const context: Context = { ...whole, inventory: after(stages, ['service-account.key']), rotating: new Set() };
-    return makePlan(rotate, context, context.states).steps.some(({ id }) => id === 'cp-1/rotation/tokens');
+    return makePlan(rotate, context, context.states).steps.some(({ id }) => id === 'cp-1/rotation/services');
   };
   expect([2, 3, 4].map(restarts)).toEqual([false, true, false]);
 });
@@ -185,7 +192,7 @@ describe('an authority that has ended', () => {
       const steps = replacing(name, stages);
       expect(restarted(steps)).toContain(name === 'etcd' ? 'w-1/kube-apiserver/unit' : 'w-2/kubelet/unit');
       expect(restarted(steps.filter(({ change }) => change !== undefined))).toEqual([]);
-      expect(steps.some(({ id }) => id === 'cp-1/rotation/authority')).toBe(name === 'kubernetes');
+      expect(steps.some(({ id }) => id === 'cp-1/rotation/services')).toBe(name === 'kubernetes');
     }
   });
 });
