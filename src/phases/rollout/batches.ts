@@ -53,7 +53,11 @@ const turnsOf = oncePerContext((context): ReadonlyMap<Host, Turn> => {
     install(context, ...components).filter((installation) => restarts(context, installation)),
     ({ host }) => host,
   );
-  const [first, ...rest] = [...restarted.keys()].filter((host) => isNode(host) && foreignUnits(context, host).length === 0);
+  // The way back may be the cure of a node that is not ready, and budgets hold the pods of others while its own are missing.
+  const rank = (host: Host): number => (nodesFirst(context) && isAway(context, host) ? 0 : 1);
+  const [first, ...rest] = [...restarted.keys()]
+    .filter((host) => isNode(host) && foreignUnits(context, host).length === 0)
+    .toSorted((a, b) => rank(a) - rank(b));
   if (first === undefined) return new Map();
   // Those that are away already count.
   const away = context.cluster.hosts.filter((host) => isNode(host) && !restarted.has(host) && isAway(context, host));

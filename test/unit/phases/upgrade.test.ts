@@ -175,6 +175,13 @@ describe('the way back', () => {
     expect(steps.filter(({ id }) => /\/etcd\/|deliver-artifacts\/etcd/.test(id))).toEqual([]);
   });
 
+  test('begins with a node that is not ready', () => {
+    const away = telling(back, ['cp-1', NODES_PROBE], (told) => told.replace('w-2 True', 'w-2 Unknown'));
+    const planned = makePlan(rollback, away, away.states).steps;
+    expect(neverBegun(planned)).toEqual([]);
+    expect(isBehind(planned, 'cp-1/drain-nodes/drain-cp-1', 'cp-1/drain-nodes/uncordon-w-2')).toBe(true);
+  });
+
   test('that goes on saves nothing in place of what the upgrade has saved', () => {
     const { probes, ...state } = back.states['cp-1']!;
     const told = {
