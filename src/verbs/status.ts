@@ -1,5 +1,6 @@
 import { supportEnds } from '../artifacts/catalogue.ts';
 import type { SlipwayError } from '../base/errors.ts';
+import { groupBy } from '../base/group.ts';
 import { certificates, firstEndOn, SOON } from '../checks/verify/certificates.ts';
 import { NO_QUORUM } from '../checks/verify/etcd.ts';
 import type { Answer } from '../checks/verify/index.ts';
@@ -179,17 +180,16 @@ const problemsIn = ({ findings = [] }: Answer): Problem[] =>
 
 /** Those of hosts are many, and end together: they are said once for each way to new ones. */
 function certificateProblems(each: readonly Problem[]): Problem[] {
-  const together = new Map<string, Problem>();
-  for (const problem of each.filter(({ hosts }) => hosts.length > 0)) {
-    const key = `${problem.severity} ${problem.next}`;
-    const hosts = [...new Set([...(together.get(key)?.hosts ?? []), ...problem.hosts])];
-    together.set(key, {
-      ...problem,
-      hosts,
-      what: problem.severity === 'error' ? 'a certificate has expired' : `a certificate ends within ${SOON} days`,
-    });
-  }
-  return [...each.filter(({ hosts }) => hosts.length === 0), ...together.values()];
+  const alike = groupBy(
+    each.filter(({ hosts }) => hosts.length > 0),
+    ({ severity, next }) => `${severity} ${next}`,
+  );
+  const together = [...alike.values()].map((group) => ({
+    ...group[0]!,
+    hosts: [...new Set(group.flatMap(({ hosts }) => hosts))],
+    what: group[0]!.severity === 'error' ? 'a certificate has expired' : `a certificate ends within ${SOON} days`,
+  }));
+  return [...each.filter(({ hosts }) => hosts.length === 0), ...together];
 }
 
 /** What could not be looked at has not passed; where something else fails, that is the cause. */

@@ -75,14 +75,15 @@ function nameComplaint(context: Context, host: Host): string | undefined {
 function ownerComplaint(context: Context, host: Host): string | undefined {
   const { name, address } = host;
   const others = context.cluster.hosts.filter((one) => one !== host && !one.named);
-  const rival = others.find((one) => claimedName(context.facts[one.name]) === name);
+  const claiming = (wanted: string | undefined): Host | undefined => others.find((one) => claimedName(context.facts[one.name]) === wanted);
+  const rival = claiming(name);
   if (rival) return `${name} is also that of ${rival.name}`;
   const was = knownName(context, host);
   if (was === name) return undefined;
   const owner = others.find((one) => knownName(context, one) === name);
   if (owner) return wasRead(context, owner) ? undefined : `${name} is that of ${owner.address}, and it is ${address} that says so`;
   // Addresses may have been handed on from one host to the next.
-  if (others.some((one) => claimedName(context.facts[one.name]) === was)) return undefined;
+  if (claiming(was)) return undefined;
   const nodes = registeredNodes(context);
   return was !== undefined && nodes?.has(was) && nodes.has(name) ? `${name} is that of another node: ${address} is ${was}` : undefined;
 }

@@ -1,12 +1,10 @@
-import { mkdtemp, rm, symlink } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import { build } from 'esbuild';
-import { packageRoot } from '../../../src/base/package-root.ts';
 import { nameOf, type EngineEvent } from '../../../src/engine/events.ts';
 import type { Step } from '../../../src/engine/step.ts';
+import { builtProgram } from '../../helpers/program.ts';
 import { samplePlan } from '../../helpers/sample-plan.ts';
 import { openTerminal, type Terminal } from '../../helpers/terminal.ts';
 
@@ -30,12 +28,7 @@ const plan = samplePlan();
 
 let program: string;
 beforeAll(async () => {
-  program = await mkdtemp(join(tmpdir(), 'slipway-display-'));
-  await symlink(join(packageRoot(), 'node_modules'), join(program, 'node_modules'));
-  await build({
-    ...{ bundle: true, platform: 'node', format: 'esm', packages: 'external', outfile: join(program, 'display.mjs') },
-    stdin: { contents: PROGRAM, resolveDir: packageRoot() },
-  });
+  program = await builtProgram('display.mjs', PROGRAM);
 });
 afterAll(() => rm(program, { recursive: true, force: true }));
 

@@ -1,11 +1,9 @@
-import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import { build } from 'esbuild';
 import { execa } from 'execa';
-import { packageRoot } from '../../../src/base/package-root.ts';
+import { builtProgram } from '../../helpers/program.ts';
 import { openTerminal, type Terminal } from '../../helpers/terminal.ts';
 
 /** Asks for a passphrase, and prints how that ended; or works until it is stopped or a file `enough` is there, and a little longer. */
@@ -31,12 +29,7 @@ clearInterval(connection);
 
 let directory: string;
 beforeAll(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'slipway-terminal-'));
-  await symlink(join(packageRoot(), 'node_modules'), join(directory, 'node_modules'));
-  await build({
-    ...{ bundle: true, platform: 'node', format: 'esm', packages: 'external', outfile: join(directory, 'program.mjs') },
-    stdin: { contents: PROGRAM, resolveDir: packageRoot() },
-  });
+  directory = await builtProgram('program.mjs', PROGRAM);
 });
 afterAll(() => rm(directory, { recursive: true, force: true }));
 
