@@ -1,9 +1,14 @@
-import { rm, stat } from 'node:fs/promises';
-import { run } from './command.ts';
+import { stat } from 'node:fs/promises';
+import { setTimeout as delay } from 'node:timers/promises';
+import { attempt, run } from './command.ts';
 
-/** Nothing there is fine. */
+/** Nothing there is fine. What is mounted below it is not entered, and makes it fail: LAB_COMMAND_FAILED. */
 export async function removeTree(directory: string): Promise<void> {
-  await rm(directory, { recursive: true, force: true, maxRetries: 10 });
+  const words = ['-rf', '--one-file-system', '--', directory];
+  if ((await attempt('rm', words, { bound: true })).exitCode === 0) return;
+  // What was killed a moment ago may have written there meanwhile.
+  await delay(1000);
+  await run('rm', words, { bound: true });
 }
 
 /** Copies files and directories with owners, modes and attributes to one place; ends with this process. */

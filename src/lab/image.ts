@@ -75,8 +75,12 @@ async function bootstrap({ release, sources, include }: Bootstrap, directory: st
   const inherited = parseAptOptions(await run('apt-config', ['dump']));
   const args = ['--mode=root', '--variant=minbase', '--skip=cleanup/apt/lists'];
   const options = ['Acquire::GzipIndexes "true"', 'Acquire::Languages "none"', ...inherited].map((option) => `--aptopt=${option}`);
+  // It mounts /dev/shm, /proc and /sys in the image: however it ends, its mounts and its children end with it.
+  const apart = ['--mount', '--pid', '--fork', '--kill-child', '--mount-proc', 'mmdebstrap'];
   try {
-    await run('mmdebstrap', [...args, ...options, `--include=${include.join(',')}`, release, directory, ...sources], { bound: true });
+    await run('unshare', [...apart, ...args, ...options, `--include=${include.join(',')}`, release, directory, ...sources], {
+      bound: true,
+    });
   } catch (cause) {
     throw new SlipwayError(`the image of Debian ${release} could not be made`, {
       code: 'LAB_IMAGE_FAILED',
