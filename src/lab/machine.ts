@@ -1,6 +1,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
+import { run } from './command.ts';
 import { stateRoot } from './paths.ts';
 
 /** Kernel settings that all labs share, as paths below /proc/sys, with what they must at least be. */
@@ -14,9 +15,18 @@ function file(): string {
   return join(stateRoot(), '.machine.json');
 }
 
+const setting = async (key: string): Promise<string> => (await readFile(`/proc/sys/${key}`, 'utf8')).trim();
+const thisBoot = (): Promise<string> => setting('kernel/random/boot_id');
+
+async function bridges(): Promise<string[]> {
+  return (await run('ip', ['-brief', 'link', 'show', 'type', 'bridge'])).match(/^\S+/gm) ?? [];
+}
+
+/** What settings were, by their keys, and the `boot` and the `bridges` of that time. What an earlier boot had says nothing of this one. */
 async function remembered(): Promise<Record<string, string>> {
   try {
-    return JSON.parse(await readFile(file(), 'utf8')) as Record<string, string>;
+    const before = JSON.parse(await readFile(file(), 'utf8')) as Record<string, string>;
+    return before['boot'] === undefined || before['boot'] === (await thisBoot()) ? before : {};
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return {};
     throw error;
@@ -25,13 +35,12 @@ async function remembered(): Promise<Record<string, string>> {
 
 /** Raises what is too low, and notes before that what it was. The caller holds the lock of all labs. */
 export async function raiseMachineSettings(options: { forward: boolean }): Promise<void> {
-  const before = await remembered();
   for (const { key, value, forwardOnly } of wanted) {
     if (forwardOnly && !options.forward) continue;
-    const now = (await readFile(`/proc/sys/${key}`, 'utf8')).trim();
+    const now = await setting(key);
     if (Number(now) >= value) continue;
-    await writeFileAtomic(file(), JSON.stringify({ [key]: now, ...before }));
-    Object.assign(before, { [key]: before[key] ?? now });
+    const found = { [key]: now, boot: await thisBoot(), bridges: (await bridges()).join(' ') };
+    await writeFileAtomic(file(), JSON.stringify({ ...found, ...(await remembered()) }));
     await writeFile(`/proc/sys/${key}`, String(value));
   }
 }
@@ -39,10 +48,12 @@ export async function raiseMachineSettings(options: { forward: boolean }): Promi
 /** Puts back what `raiseMachineSettings` changed, unless somebody changed it since. For when the last lab has gone. */
 export async function restoreMachineSettings(): Promise<void> {
   const before = await remembered();
-  for (const { key, value } of wanted) {
+  // Docker and libvirt that were started since have found forwarding on, and rely on it for their bridges.
+  const relied = (await bridges()).some((name) => before['bridges']?.split(' ').includes(name) === false);
+  for (const { key, value, forwardOnly } of wanted) {
     const was = before[key];
-    if (was === undefined) continue;
-    if ((await readFile(`/proc/sys/${key}`, 'utf8')).trim() === String(value)) await writeFile(`/proc/sys/${key}`, was);
+    if (was === undefined || (forwardOnly && relied)) continue;
+    if ((await setting(key)) === String(value)) await writeFile(`/proc/sys/${key}`, was);
   }
   await rm(file(), { force: true });
 }

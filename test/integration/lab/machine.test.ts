@@ -16,3 +16,18 @@ chmod +x bin/*; export PATH="$PWD/bin:$PATH" XDG_CACHE_HOME="$PWD"
 lab image 'm.image({ release: "bookworm" }, () => {})'; ls ran; ls mounted`);
   expect(said).toMatch(/^LAB_IMAGE_FAILED .*\nran$/);
 });
+
+test.each([
+  ['is put back', ':', '0'],
+  ['stays on for a bridge that was made since', 'ip link add docker0 type bridge', '1'],
+  ['is left as a later boot has it', 'echo another >boot; mount --bind boot /proc/sys/kernel/random/boot_id', '1'],
+  ['is put back by a note that names no boot', `echo '{"net/ipv4/ip_forward":"0"}' >/var/lib/slipway-lab/.machine.json`, '0'],
+])('after the last lab, forwarding %s', async (_, meanwhile, after) => {
+  const said = await apart(`mkdir -p /var/lib/slipway-lab; mount -t tmpfs tmpfs /var/lib/slipway-lab
+echo 128 >instances; mount --bind instances /proc/sys/fs/inotify/max_user_instances
+echo 0 >/proc/sys/net/ipv4/ip_forward; ip link add br0 type bridge
+lab machine 'm.raiseMachineSettings({ forward: true })'; cat /proc/sys/net/ipv4/ip_forward
+${meanwhile}
+lab machine 'm.restoreMachineSettings()'; cat /proc/sys/net/ipv4/ip_forward`);
+  expect(said).toBe(`1\n${after}`);
+});
