@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { chmod, mkdir, readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { programOf } from '../base/scripts.ts';
 import { run } from './command.ts';
-import { copyDisk } from './fs.ts';
+import { copyDisk, writeForAll } from './fs.ts';
 import { resolvConf } from './network.ts';
 import { hostRoot } from './paths.ts';
 import type { LabHostRecord, LabRecord } from './record.ts';
@@ -30,14 +30,10 @@ export async function makeDisk(lab: LabRecord, host: LabHostRecord, options: Dis
   const upper = join(directory, 'upper');
   const keyFile = (type: string): string => join(upper, `etc/ssh/ssh_host_${type}_key`);
   for (const name of ['root', 'work', 'upper/etc/ssh']) await mkdir(join(directory, name), { recursive: true });
-  for (const [path, text] of Object.entries(await identity(lab, host, options))) {
-    await mkdir(dirname(join(upper, path)), { recursive: true });
-    await writeFile(join(upper, path), text);
-  }
+  for (const [path, text] of Object.entries(await identity(lab, host, options))) await writeForAll(upper, path, text);
   // A directory of the upper layer hides the mode of the image's.
   for (const [path, mode] of [
     ['.', 0o755],
-    ['etc', 0o755],
     ['etc/ssh', 0o755],
     ['root', 0o700],
     ['root/.ssh', 0o700],

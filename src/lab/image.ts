@@ -4,7 +4,7 @@ import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { programOf } from '../base/scripts.ts';
 import { run } from './command.ts';
-import { removeTree } from './fs.ts';
+import { removeTree, writeForAll } from './fs.ts';
 import { unlessBusy, withLock } from './lock.ts';
 import { imageRoot } from './paths.ts';
 import { debianSources, parseAptOptions, rewriteSources } from './sources.ts';
@@ -95,12 +95,11 @@ async function bootstrap({ release, sources, include }: Bootstrap, directory: st
 /** From a root file system to that of a host: no identity of its own, an address from systemd-networkd, no timers. */
 async function finish(root: string): Promise<void> {
   await chmod(root, 0o755);
-  const units = join(root, 'etc/systemd/system');
-  await writeFile(join(units, 'lab-mounts.service'), programOf('lab/mounts.service'));
+  await writeForAll(root, 'etc/systemd/system/lab-mounts.service', programOf('lab/mounts.service'));
   await mkdir(join(root, 'usr/lib/slipway-lab'), { recursive: true });
   await writeFile(join(root, 'usr/lib/slipway-lab/mounts'), programOf('lab/mounts.sh'), { mode: 0o755 });
   // Every installed Debian has it; without it each login is an error in the journal.
-  await writeFile(join(root, 'etc/default/locale'), 'LANG=C.UTF-8\n');
+  await writeForAll(root, 'etc/default/locale', 'LANG=C.UTF-8\n');
   await rm(join(root, 'etc/machine-id'), { force: true });
   await rm(join(root, 'etc/resolv.conf'), { force: true });
   const script = [

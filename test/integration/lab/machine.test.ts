@@ -1,6 +1,8 @@
 import { expect, test } from '@jest/globals';
 import { apart } from '../../helpers/apart.ts';
 
+const noLabs = 'mkdir -p /var/lib/slipway-lab; mount -t tmpfs tmpfs /var/lib/slipway-lab';
+
 test('removing a tree takes nothing from a file system that is mounted in it', async () => {
   const said = await apart(`mkdir -p shm image/dev; mount -t tmpfs tmpfs shm; touch shm/theirs; mount --bind shm image/dev
 lab fs 'm.removeTree("image")'; ls shm
@@ -23,11 +25,22 @@ test.each([
   ['is left as a later boot has it', 'echo another >boot; mount --bind boot /proc/sys/kernel/random/boot_id', '1'],
   ['is put back by a note that names no boot', `echo '{"net/ipv4/ip_forward":"0"}' >/var/lib/slipway-lab/.machine.json`, '0'],
 ])('after the last lab, forwarding %s', async (_, meanwhile, after) => {
-  const said = await apart(`mkdir -p /var/lib/slipway-lab; mount -t tmpfs tmpfs /var/lib/slipway-lab
+  const said = await apart(`${noLabs}
 echo 128 >instances; mount --bind instances /proc/sys/fs/inotify/max_user_instances
 echo 0 >/proc/sys/net/ipv4/ip_forward; ip link add br0 type bridge
 lab machine 'm.raiseMachineSettings({ forward: true })'; cat /proc/sys/net/ipv4/ip_forward
 ${meanwhile}
 lab machine 'm.restoreMachineSettings()'; cat /proc/sys/net/ipv4/ip_forward`);
   expect(said).toBe(`1\n${after}`);
+});
+
+/** Makes the disk of a container from an empty image, and goes into its upper layer. */
+const disk = `${noLabs}; mkdir -p image/var
+lab disk 'm.makeDisk({ name: "one", user: "root" }, { name: "w-1", image: "image" }, { publicKey: "" })'
+cd /var/lib/slipway-lab/one/hosts/w-1/upper`;
+
+test('the services of a host can read its files, whatever the umask', async () => {
+  const said = await apart(`umask 077; ${disk}
+stat -c %a . etc etc/systemd etc/systemd/network etc/systemd/network/* etc/machine-id root/.ssh etc/ssh/ssh_host_rsa_key`);
+  expect(said.split('\n')).toEqual(['755', '755', '755', '755', '644', '644', '700', '600']);
 });
