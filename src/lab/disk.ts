@@ -59,7 +59,9 @@ async function identity(lab: LabRecord, host: LabHostRecord, options: DiskOption
     'etc/hosts': `127.0.0.1\tlocalhost\n127.0.1.1\t${host.name}\n::1\tlocalhost ip6-localhost ip6-loopback\n`,
     'etc/machine-id': `${randomBytes(16).toString('hex')}\n`,
     'etc/resolv.conf': lab.offline ? '' : await resolvConf(),
-    ...(host.vm === true ? { 'etc/fstab': '/dev/vda / ext4 defaults 0 1\n' } : {}),
+    ...(host.vm === true
+      ? { 'etc/fstab': '/dev/vda / ext4 defaults 0 1\n' }
+      : { 'etc/systemd/system/lab-mounts.service.d/no-swap.conf': programOf('lab/no-swap.conf') }),
     'etc/systemd/network/10-host0.network': `[Match]
 Name=${host.vm === true ? 'eth0' : 'host0'}
 

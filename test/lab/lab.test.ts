@@ -117,6 +117,10 @@ describe('a lab of two hosts', () => {
     expect(await readFile('/proc/sys/vm/overcommit_memory', 'utf8')).toBe(before);
   });
 
+  test('has hosts with a list of swap of their own', async () => {
+    expect((await ssh(made, 'w-1', 'findmnt -no TARGET /proc/swaps; wc -l </proc/swaps')).stdout).toBe('/proc/swaps\n1');
+  });
+
   test('runs a command everywhere, says who said what, and returns the worst exit code', async () => {
     const lines: string[] = [];
     const result = await lab.labExec({ name, command: 'hostname; [ $(hostname) = w-1 ] && exit 7', onLine: (line) => lines.push(line) });

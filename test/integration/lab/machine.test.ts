@@ -44,3 +44,10 @@ test('the services of a host can read its files, whatever the umask', async () =
 stat -c %a . etc etc/systemd etc/systemd/network etc/systemd/network/* etc/machine-id root/.ssh etc/ssh/ssh_host_rsa_key`);
   expect(said.split('\n')).toEqual(['755', '755', '755', '755', '644', '644', '700', '600']);
 });
+
+test('a container does not see the swap of this machine', async () => {
+  const said = await apart(`printf 'Filename Type\\n/dev/sda2 partition\\n' >swaps; mount --bind swaps /proc/swaps; ${disk}
+mount -t tmpfs tmpfs /run; mkdir /run/slipway-lab
+eval "$(sed -n s/^ExecStart=//p etc/systemd/system/lab-mounts.service.d/*.conf)"; cat /proc/swaps`);
+  expect(said).toBe('Filename Type');
+});
