@@ -51,3 +51,14 @@ mount -t tmpfs tmpfs /run; mkdir /run/slipway-lab
 eval "$(sed -n s/^ExecStart=//p etc/systemd/system/lab-mounts.service.d/*.conf)"; cat /proc/swaps`);
   expect(said).toBe('Filename Type');
 });
+
+test.each([
+  ['a server unloads the modules that it loaded', ':', '-r br_netfilter'],
+  ['a container unloads no module', 'mkdir /run/systemd; touch /run/systemd/container', ''],
+])('the reset of %s', async (_, kind, unloaded) => {
+  const said = await apart(`mount -t tmpfs tmpfs /run; mount -t tmpfs tmpfs /sys/class/net; ${kind}
+mkdir before; echo br_netfilter >before/modules; VAR=$PWD
+modprobe() { echo "$@"; }; systemctl() { :; }
+. "$ROOT/templates/scripts/phases/reset/restore-system.sh"`);
+  expect(said).toBe(unloaded);
+});

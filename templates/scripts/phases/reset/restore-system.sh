@@ -18,6 +18,8 @@ if [ -f "$s_before/sysctls" ]; then
 fi
 # What is in use stays by itself; but br_netfilter counts nobody, and another's bridges may rely on it by now.
 for s_m in $(cat "$s_before/modules" 2>/dev/null); do
+  # The kernel of a container is another's, whose bridges are not seen from here.
+  [ ! -e /run/systemd/container ] || break
   [ "$s_m" != br_netfilter ] || ! ls -d /sys/class/net/*/bridge >/dev/null 2>&1 || continue
   modprobe -r "$s_m" 2>/dev/null || :
 done
