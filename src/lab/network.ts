@@ -117,11 +117,12 @@ function rules(lab: LabRecord): string[][] {
   ];
 }
 
-/** Makes what is missing of bridge, address, rules; may be run again. */
+/** Makes what is missing of bridge, address, rules; may be run again. LAB_NO_NETWORK when the machine routes past the bridge. */
 export async function networkUp(lab: LabRecord): Promise<void> {
   if ((await attempt('ip', ['link', 'show', lab.bridge])).exitCode !== 0) await run('ip', ['link', 'add', lab.bridge, 'type', 'bridge']);
   await run('ip', ['addr', 'replace', `${lab.gateway}/24`, 'dev', lab.bridge]);
   await run('ip', ['link', 'set', lab.bridge, 'up']);
+  await requireWayTo(lab);
   // A host that was asked for too early is asked for again after this time, not after a second.
   await writeFile(`/proc/sys/net/ipv4/neigh/${lab.bridge}/retrans_time_ms`, '50');
   // Also for a lab that leads nowhere: a packet that is refused is better than one that is lost.
@@ -133,6 +134,18 @@ export async function networkUp(lab: LabRecord): Promise<void> {
   }
   // Traffic to a Service that has no rule leaves a host by its default route; the machine must not carry it on to the outside.
   if (!(await attempt('ip', ['rule', 'show'])).stdout.includes(`iif ${lab.bridge} `)) await run('ip', ['rule', 'add', ...serviceRule(lab)]);
+}
+
+/** LAB_NO_NETWORK when another table of routes is asked before the one with the bridge, and answers: however short its route is, it wins. */
+async function requireWayTo({ name, range, bridge, hosts }: LabRecord): Promise<void> {
+  const { stdout, stderr } = await attempt('ip', ['route', 'get', hosts[0]!.address]);
+  if (stdout.includes(` dev ${bridge} `)) return;
+  throw new SlipwayError(`this machine does not send packets for ${range} to the lab's bridge ${bridge}`, {
+    code: 'LAB_NO_NETWORK',
+    category: 'refused',
+    evidence: `${stdout}${stderr}`.trim(),
+    hint: `A VPN may take them: see \`ip rule\`. Leave it, or \`ip rule add to ${range} lookup main pref 1\`, and try again; \`slipway lab down --name ${name}\` removes what is there.`,
+  });
 }
 
 function serviceRule(lab: LabRecord): string[] {

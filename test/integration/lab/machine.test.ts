@@ -62,3 +62,12 @@ modprobe() { echo "$@"; }; systemctl() { :; }
 . "$ROOT/templates/scripts/phases/reset/restore-system.sh"`);
   expect(said).toBe(unloaded);
 });
+
+test('a VPN that takes the packets for a lab is told at once, with a rule that helps', async () => {
+  const record = { name: 'one', bridge: 'slab1', gateway: '10.86.1.1', range: '10.86.1.0/24', serviceCidr: '10.96.0.0/16' };
+  const up = `lab network 'm.networkUp(${JSON.stringify({ ...record, hosts: [{ address: '10.86.1.11' }] })})'`;
+  expect(await apart(up)).toBe('');
+  const vpn = 'ip link add vpn0 up type bridge; ip route add default dev vpn0 table 52; ip rule add lookup 52 pref 5270';
+  const [, rule] = /^LAB_NO_NETWORK .*`(ip rule add .*?)`/.exec(await apart(`${vpn}; ${up}`))!;
+  expect(await apart(`${vpn}; ${rule}; ${up}`)).toBe('');
+});
