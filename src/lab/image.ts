@@ -86,7 +86,7 @@ async function bootstrap({ release, sources, include }: Bootstrap, directory: st
       code: 'LAB_IMAGE_FAILED',
       category: 'failed',
       evidence: cause instanceof SlipwayError ? cause.evidence : undefined,
-      hint: 'Its packages come from the Debian mirror in the apt sources of this machine: see whether `apt-get update` works here.',
+      hint: 'Its packages come from SLIPWAY_LAB_MIRROR, or else from the Debian mirror in the apt sources of this machine: see whether it answers, as with `apt-get update`.',
       cause,
     });
   }

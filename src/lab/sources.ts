@@ -11,8 +11,13 @@ export interface AptSource {
   components: readonly string[];
 }
 
-/** The Debian archives among this machine's own apt sources, as apt itself reads them; LAB_NO_MIRROR when there are none. The answer is kept in the file `memory`. */
+/**
+ * The mirror in SLIPWAY_LAB_MIRROR, or else the Debian archives among this machine's own apt sources, as apt itself reads them; LAB_NO_MIRROR when there are none.
+ * The answer of apt is kept in the file `memory`.
+ */
 export async function debianSources(memory: string): Promise<AptSource[]> {
+  const uri = process.env['SLIPWAY_LAB_MIRROR'];
+  if (uri) return [{ uri, suite: 'stable', components: ['main'] }];
   // apt takes most of a second to say what changes once a year.
   const stamp = await stampOfApt();
   const remembered = await readFile(memory, 'utf8').then(
@@ -44,7 +49,7 @@ async function askApt(): Promise<AptSource[]> {
   throw new SlipwayError('the apt sources of this machine name no Debian archive', {
     code: 'LAB_NO_MIRROR',
     category: 'usage',
-    hint: 'Hosts are made from the mirror that this machine uses itself. Add a Debian source and run `apt-get update`.',
+    hint: 'On Debian, run `apt-get update`. On another system, leave its sources as they are, and set SLIPWAY_LAB_MIRROR to the URL of a Debian mirror.',
   });
 }
 
