@@ -3,7 +3,7 @@ import { removeFiles } from './files.ts';
 import { removeTree } from './fs.ts';
 import { switchOff } from './host.ts';
 import { removePartialImages } from './image.ts';
-import { checkName } from './layout.ts';
+import { checkName } from './names.ts';
 import { withLock } from './lock.ts';
 import { restoreMachineSettings } from './machine.ts';
 import { networkDown } from './network.ts';

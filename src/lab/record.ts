@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
 import { SlipwayError } from '../base/errors.ts';
 import type { Role } from '../config/cluster.ts';
+import { checkName } from './names.ts';
 import { labRoot, stateRoot } from './paths.ts';
 
 /** What `up` notes before it makes anything, so that `down` finds all of it after any interruption. */
@@ -78,8 +79,9 @@ export async function readRecords(): Promise<LabRecord[]> {
   return records.filter((record) => record !== undefined);
 }
 
-/** The record of a lab that must exist; LAB_UNKNOWN otherwise. */
+/** The record of a lab that must exist; LAB_NAME or LAB_UNKNOWN otherwise. */
 export async function requireRecord(name: string): Promise<LabRecord> {
+  checkName(name);
   const record = await readRecord(name);
   if (record !== undefined) return record;
   throw new SlipwayError(`there is no lab "${name}" on this machine`, {

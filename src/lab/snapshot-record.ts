@@ -1,6 +1,7 @@
 import { readFile, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SlipwayError } from '../base/errors.ts';
+import { checkLabel } from './names.ts';
 import { snapshotRoot, snapshotsRoot } from './paths.ts';
 import type { LabRecord } from './record.ts';
 
@@ -34,8 +35,9 @@ export async function readSnapshots(): Promise<SnapshotRecord[]> {
   return records.filter((record) => record !== undefined);
 }
 
-/** The snapshot that must exist; LAB_SNAPSHOT_UNKNOWN otherwise. */
+/** The snapshot that must exist; LAB_LABEL or LAB_SNAPSHOT_UNKNOWN otherwise. */
 export async function requireSnapshot(label: string): Promise<SnapshotRecord> {
+  checkLabel(label);
   const record = await readSnapshot(label);
   if (record !== undefined) return record;
   const labels = (await readSnapshots()).map((each) => each.label);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { SlipwayError } from '../base/errors.ts';
 import { run } from './command.ts';
 import { keptFiles } from './files.ts';
-import { checkLabel } from './layout.ts';
+import { checkLabel, checkName } from './names.ts';
 import { shutDown, switchOn, waitForLogin } from './host.ts';
 import { copyDisk, removeTree } from './fs.ts';
 import { unlessBusy, withLock } from './lock.ts';
@@ -23,9 +23,10 @@ export interface LabSnapshotOptions {
 
 /**
  * Shuts the hosts of a lab down, keeps their disks, the lab's keys, the cluster file, the lock file and the state directory under a label, and
- * switches the hosts on again. Errors: LAB_SNAPSHOT_EXISTS, LAB_LABEL, LAB_UNKNOWN, LAB_INCOMPLETE, LAB_HOST_STUCK, LAB_BUSY, and those of the machine.
+ * switches the hosts on again. Errors: LAB_SNAPSHOT_EXISTS, LAB_NAME, LAB_LABEL, LAB_UNKNOWN, LAB_INCOMPLETE, LAB_HOST_STUCK, LAB_BUSY, and those of the machine.
  */
 export async function labSnapshot({ name = 'lab', label, onProgress = () => undefined }: LabSnapshotOptions): Promise<SnapshotRecord> {
+  checkName(name);
   checkLabel(label);
   await requireMachine();
   return withLock(labLock(name), { wait: false, what: `lab "${name}"` }, () =>

@@ -11,7 +11,8 @@ import { diskFrom, keysFrom, recordFrom, refuseTwins, requireLayers } from './fr
 import { switchOn, waitForLogin } from './host.ts';
 import { image } from './image.ts';
 import type { ImageKind } from './image.ts';
-import { checkName, layout } from './layout.ts';
+import { layout } from './layout.ts';
+import { checkName } from './names.ts';
 import { withLock } from './lock.ts';
 import { raiseMachineSettings } from './machine.ts';
 import { freeNetwork, networkUp, routesOfMachine } from './network.ts';

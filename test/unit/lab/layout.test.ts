@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { parseCluster } from '../../../src/config/parse.ts';
-import { checkName, clusterFile, hostLink, layout } from '../../../src/lab/layout.ts';
+import { clusterFile, hostLink, layout } from '../../../src/lab/layout.ts';
+import { checkName } from '../../../src/lab/names.ts';
 
 const network = { number: 254, prefix: '10.86.254' };
 
@@ -62,7 +63,7 @@ test('the cluster file is one that the program reads', () => {
   });
 });
 
-test.each(['', 'Lab', '../x', 'a b', '-a', 'a-', 'a'.repeat(41), 'a.b'])('"%s" is no name for a lab', (name) => {
+test.each(['', 'Lab', '../x', 'a b', '-a', 'a-', 'a'.repeat(41), 'a.b', 'all'])('"%s" is no name for a lab', (name) => {
   expect(() => {
     checkName(name);
   }).toThrow(expect.objectContaining({ code: 'LAB_NAME' }));

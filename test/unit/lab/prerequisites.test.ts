@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import * as lab from '../../../src/lab/index.ts';
+import { requireSnapshot } from '../../../src/lab/snapshot-record.ts';
 
 const { geteuid, platform } = process;
 
@@ -40,4 +41,11 @@ describe.each(Object.entries(verbs))('%s', (_, verb) => {
 
 test('a lab that does not exist cannot be used', async () => {
   await expect(lab.labExec({ name: 'never-made', command: 'true' })).rejects.toMatchObject({ code: 'LAB_UNKNOWN' });
+});
+
+test('a name that leads out of the directory of labs is refused', async () => {
+  const name = 'never/../made';
+  await expect(lab.labSnapshot({ name, label: 'kept' })).rejects.toMatchObject({ code: 'LAB_NAME' });
+  await expect(lab.labExec({ name, command: 'true' })).rejects.toMatchObject({ code: 'LAB_NAME' });
+  await expect(requireSnapshot(name)).rejects.toMatchObject({ code: 'LAB_LABEL' });
 });
