@@ -3,14 +3,13 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
+import { loadCluster } from '../config/load.ts';
 import { clusterFile } from './layout.ts';
 import { labRoot } from './paths.ts';
 import { writeRecord } from './record.ts';
 import type { LabRecord } from './record.ts';
 
 const names = ['cluster.yaml', 'known_hosts', 'id_ed25519', 'id_ed25519.pub'];
-/** What runs of Slipway keep beside the cluster file: the lock file and state directories. */
-const ofRuns = /^(cluster\.lock|.+\.state)$/;
 
 /** LAB_FILE_EXISTS when writing the lab's files would overwrite what somebody else wrote. */
 export async function refuseForeignFiles(directory: string, files: readonly string[] = names): Promise<void> {
@@ -49,9 +48,11 @@ export async function copyFiles(record: LabRecord, from: string, files: readonly
   return written;
 }
 
-/** The names in a lab's directory that a snapshot keeps. */
+/** The names in a lab's directory that a snapshot keeps: the lab's files, and what runs keep of its cluster, not of others. Throws like `loadCluster`. */
 export async function keptFiles(directory: string): Promise<string[]> {
-  return (await readdir(directory)).filter((name) => names.includes(name) || ofRuns.test(name));
+  const file = join(directory, 'cluster.yaml');
+  const ofRuns = existsSync(file) ? ['cluster.lock', `${(await loadCluster(file)).cluster.name}.state`] : [];
+  return (await readdir(directory)).filter((name) => [...names, ...ofRuns].includes(name));
 }
 
 /** Removes the files again, except those that were changed since; and the directory, if the lab made it and nothing else is in it. */

@@ -23,7 +23,7 @@ export interface LabSnapshotOptions {
 
 /**
  * Shuts the hosts of a lab down, keeps their disks, the lab's keys, the cluster file, the lock file and the state directory under a label, and
- * switches the hosts on again. Errors: LAB_SNAPSHOT_EXISTS, LAB_NAME, LAB_LABEL, LAB_UNKNOWN, LAB_INCOMPLETE, LAB_HOST_STUCK, LAB_BUSY, and those of the machine.
+ * switches the hosts on again. Errors: LAB_SNAPSHOT_EXISTS, LAB_NAME, LAB_LABEL, LAB_UNKNOWN, LAB_INCOMPLETE, LAB_HOST_STUCK, LAB_BUSY, and those of the machine and of the cluster file.
  */
 export async function labSnapshot({ name = 'lab', label, onProgress = () => undefined }: LabSnapshotOptions): Promise<SnapshotRecord> {
   checkName(name);
@@ -34,10 +34,11 @@ export async function labSnapshot({ name = 'lab', label, onProgress = () => unde
       const lab = await requireRecord(name);
       if (lab.state !== 'up') throw incomplete(lab);
       if ((await readSnapshot(label)) !== undefined) throw exists(label);
+      const files = await keptFiles(lab.directory);
       onProgress(`shutting down ${String(lab.hosts.length)} hosts`);
       await Promise.all(lab.hosts.map((host) => shutDown(lab, host)));
       onProgress('copying their disks');
-      const record = await keep(lab, label);
+      const record = await keep(lab, label, files);
       for (const host of lab.hosts) await switchOn(lab, host);
       await Promise.all(lab.hosts.map((host) => waitForLogin(lab, host)));
       return record;
@@ -46,7 +47,7 @@ export async function labSnapshot({ name = 'lab', label, onProgress = () => unde
 }
 
 /** Written beside its place and moved there whole. */
-async function keep(lab: LabRecord, label: string): Promise<SnapshotRecord> {
+async function keep(lab: LabRecord, label: string, files: readonly string[]): Promise<SnapshotRecord> {
   const place = snapshotRoot(label);
   const partial = `${place}.partial`;
   await removeTree(partial);
@@ -63,7 +64,6 @@ async function keep(lab: LabRecord, label: string): Promise<SnapshotRecord> {
       }),
     );
     await cp(join(labRoot(lab.name), 'ssh'), join(partial, 'ssh'), { recursive: true });
-    const files = await keptFiles(lab.directory);
     await mkdir(join(partial, 'files'));
     for (const file of files)
       await cp(join(lab.directory, file), join(partial, 'files', file), { recursive: true, preserveTimestamps: true });

@@ -244,8 +244,8 @@ describe('a snapshot of a lab', () => {
       command:
         'hostname >/root/file; hostname >/var/lib/file; rm /etc/debian_version; rm -r /usr/share/doc; mkdir /usr/share/doc; chmod 750 /opt',
     });
-    await mkdir(join(directory, 'c.state'));
-    await writeFile(join(directory, 'c.state/key'), 'secret', { mode: 0o600 });
+    await mkdir(join(directory, `${name}.state`));
+    await writeFile(join(directory, `${name}.state/key`), 'secret', { mode: 0o600 });
     await writeFile(join(directory, 'notes'), 'not of a run');
     await lab.labSnapshot({ name, label });
   }, 600_000);
@@ -291,9 +291,15 @@ describe('a snapshot of a lab', () => {
       expect(
         (await ssh(restored, 'w-1', 'touch /root/later; echo changed >/var/lib/file; systemctl is-system-running --wait')).stdout,
       ).toBe('running');
-      expect((await readdir(again.directory)).sort()).toEqual(['c.state', 'cluster.yaml', 'id_ed25519', 'id_ed25519.pub', 'known_hosts']);
-      expect(await readFile(join(again.directory, 'c.state/key'), 'utf8')).toBe('secret');
-      expect((await stat(join(again.directory, 'c.state/key'))).mode & 0o777).toBe(0o600);
+      expect((await readdir(again.directory)).sort()).toEqual([
+        'cluster.yaml',
+        'id_ed25519',
+        'id_ed25519.pub',
+        'known_hosts',
+        `${name}.state`,
+      ]);
+      expect(await readFile(join(again.directory, `${name}.state/key`), 'utf8')).toBe('secret');
+      expect((await stat(join(again.directory, `${name}.state/key`))).mode & 0o777).toBe(0o600);
       await expect(lab.removeSnapshot(label)).rejects.toMatchObject({ code: 'LAB_SNAPSHOT_IN_USE' });
       await lab.labDown(again);
       await rm(again.directory, { recursive: true });

@@ -79,7 +79,7 @@ export const snapshot: Handler = async ({ args, options }, io) => {
     label: (options['as'] as string | undefined) ?? name,
     onProgress: (text) => void io.stderr.write(`${text}\n`),
   });
-  io.stderr.write(`Next: slipway lab up --from ${label} --name NAME, once this lab is down\n`);
+  io.stderr.write(`Next: slipway lab up --from ${label} --directory NEW, once this lab is down\n`);
   return exitCodes.ok;
 };
 
