@@ -1,12 +1,15 @@
 // npm run demo: from nothing to a verified three-node cluster on hosts of this machine. Does all the set-up it needs; quick the second time.
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { prepareLab, root, step } from './setup.mjs';
+import { prepareDemo, root, step, tellFailure } from './setup.mjs';
 
 const name = 'demo';
 const directory = join(root, name);
 
-await prepareLab();
+await prepareDemo().catch((error) => {
+  tellFailure(error);
+  process.exit(1);
+});
 
 const { $ } = await import('zx');
 const slipway = join(root, 'bin/slipway.js');

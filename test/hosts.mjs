@@ -1,7 +1,7 @@
 // What tests on hosts need beside the program, as a process of its own: `npm test` gives it the processor time that other tests leave.
 // With `all` as its argument: also what only some suites need, which is metrics-server and the minor before.
 import { makeRoomHere } from './room.mjs';
-import { fetchBinaries, makeLabImage } from './setup.mjs';
+import { fetchBinaries, makeLabImage, tellFailure } from './setup.mjs';
 
 try {
   const all = process.argv[2] === 'all';
@@ -9,9 +9,6 @@ try {
   if (all) await fetchBinaries({ before: true });
   await makeRoomHere();
 } catch (error) {
-  console.error(error.message);
-  for (let cause = error.cause; cause !== undefined; cause = cause.cause) console.error(`  because: ${cause.message}`);
-  if (error.evidence) console.error(error.evidence);
-  if (error.hint) console.error(error.hint);
+  tellFailure(error);
   process.exitCode = 1;
 }

@@ -1,6 +1,6 @@
 // What a fresh Debian machine with Node and Go needs before tests can run. Plain Node: this file installs zx before it can use it.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const root = join(import.meta.dirname, '..');
@@ -17,9 +17,6 @@ const packages = {
     'openssh-client',
     'openssh-server',
     'sudo',
-    'gcc',
-    'libc6-dev',
-    'libseccomp-dev',
     'iproute2',
     'iptables',
     'jq',
@@ -28,9 +25,11 @@ const packages = {
     'perl',
     'python3',
   ],
-  lab: ['mmdebstrap', 'systemd-container', 'debian-archive-keyring', 'e2fsprogs'],
+  go: ['gcc', 'libc6-dev', 'libseccomp-dev'],
+  demo: ['mmdebstrap', 'systemd-container', 'debian-archive-keyring', 'iproute2', 'iptables', 'openssh-client', 'zstd'],
 };
-packages.lab.push(...packages.integration);
+packages.integration.push(...packages.go);
+packages.lab = [...packages.demo, ...packages.integration, 'e2fsprogs'];
 packages.soak = [...packages.lab, 'qemu-system-x86', 'chromium'];
 packages.bench = [...packages.lab, 'acct'];
 
@@ -95,10 +94,13 @@ export async function installPackages(levels) {
   if (missing.length === 0) return;
   if (process.getuid() !== 0) throw new Error(`These Debian packages are missing, and only root can install them: ${missing.join(' ')}`);
   await step(`apt-get install ${missing.join(' ')}`, () => {
-    const env = { ...process.env, DEBIAN_FRONTEND: 'noninteractive' };
-    inherit('apt-get', ['update', '--quiet'], { env });
-    withoutStartingServices(() => inherit('apt-get', ['install', '--yes', '--quiet', '--no-install-recommends', ...missing], { env }));
+    updateLists();
+    inherit('sh', ['test/install-packages.sh', '/usr/sbin/policy-rc.d', ...missing]);
   });
+}
+
+function updateLists() {
+  inherit('apt-get', ['update', '--quiet']);
 }
 
 function missingPackages(names) {
@@ -106,20 +108,6 @@ function missingPackages(names) {
   if (query.error) throw new Error('The tests set themselves up on Debian: dpkg-query is not here', { cause: query.error });
   const installed = new Set(query.stdout.split('\n').flatMap((line) => (line.endsWith(' installed') ? [line.split(' ')[0]] : [])));
   return names.filter((name) => !installed.has(name));
-}
-
-const policyFile = '/usr/sbin/policy-rc.d';
-const policyMark = '# Written by the set-up of the Slipway tests: no service starts while packages are installed.';
-
-/** openssh-server would start sshd. invoke-rc.d(8) asks this program first; 101 means no. */
-function withoutStartingServices(work) {
-  if (existsSync(policyFile) && !readFileSync(policyFile, 'utf8').includes(policyMark)) return work();
-  writeFileSync(policyFile, `#!/bin/sh\n${policyMark}\nexit 101\n`, { mode: 0o755 });
-  try {
-    return work();
-  } finally {
-    rmSync(policyFile, { force: true });
-  }
 }
 
 export async function build() {
@@ -145,6 +133,7 @@ export async function fetchBinaries({ optional = false, before = false } = {}) {
   const kubernetesVersion = before ? kubernetesVersions.findLast((version) => minorOf(version) !== minorOf(newest)) : newest;
   const arch = { x64: 'amd64', arm64: 'arm64' }[process.arch];
   const source = process.env.SLIPWAY_ARTIFACTS_SOURCE ?? ((await obstacleToReleases()) ? 'go' : 'release');
+  if (source === 'go') await installPackages(['go']);
   const store = createStore({ cacheDirectory: defaultCacheDirectory(), source: sourceFor({ source, overrides: {} }) });
   const how = source === 'go' ? 'built from Go modules once, about 20 minutes on two cores' : 'fetched once';
   const wanted = artefactsFor({ kubernetesVersion, arch }).filter(({ name }) => optional || name !== 'image-metrics-server');
@@ -167,7 +156,7 @@ export async function makeLabImage() {
 }
 
 /** Everything that an installation on lab hosts of this machine needs; `levels` as for `installPackages`. */
-export async function prepareLab(levels = ['lab']) {
+export async function prepareLab(levels) {
   requireNode();
   await installDependencies();
   await installPackages(levels);
@@ -176,8 +165,36 @@ export async function prepareLab(levels = ['lab']) {
   await makeLabImage();
 }
 
-function inherit(command, args, options = {}) {
-  const { status, signal, error } = spawnSync(command, args, { cwd: root, stdio: 'inherit', ...options });
+/** The same without what only tests need, and with nothing done to a machine that cannot make hosts. `lab up` makes the one image that it takes. */
+export async function prepareDemo() {
+  requireNode();
+  await installDependencies();
+  await build();
+  await requireMirror();
+  await installPackages(['demo']);
+  await fetchBinaries();
+}
+
+async function requireMirror() {
+  const { requireRoot } = await import('../dist/src/lab/prerequisites.js');
+  const { debianSources } = await import('../dist/src/lab/sources.js');
+  requireRoot();
+  await debianSources().catch(() => {
+    // apt names no source whose lists it has never fetched.
+    updateLists();
+    return debianSources();
+  });
+}
+
+export function tellFailure(error) {
+  console.error(error.message);
+  for (let cause = error.cause; cause !== undefined; cause = cause.cause) console.error(`  because: ${cause.message}`);
+  if (error.evidence) console.error(error.evidence);
+  if (error.hint) console.error(error.hint);
+}
+
+function inherit(command, args) {
+  const { status, signal, error } = spawnSync(command, args, { cwd: root, stdio: 'inherit' });
   if (error) throw error;
   if (status !== 0) throw new Error(`${command} ${args.join(' ')} ended with ${signal ?? `exit code ${status}`}`);
 }

@@ -33,7 +33,7 @@ const vmPackages = ['linux-image-amd64', 'udev', 'haproxy', 'conntrack', 'nftabl
  * It is shared by hosts as the lower layer of their overlay and never written again.
  */
 export async function image({ release, vm = false }: ImageKind, onProgress: (text: string) => void): Promise<string> {
-  const sources = rewriteSources(await debianSources(join(imageRoot(), 'sources.json')), release);
+  const sources = rewriteSources(await debianSources(), release);
   const include = vm ? [...packages, ...vmPackages] : packages;
   const what = vm ? `${release} for virtual machines` : release;
   const key = sha256Of(JSON.stringify({ recipe, packages: include, release, sources })).slice(0, 12);

@@ -4,6 +4,7 @@ import writeFileAtomic from 'write-file-atomic';
 import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { attempt } from './command.ts';
+import { imageRoot } from './paths.ts';
 
 export interface AptSource {
   uri: string;
@@ -15,7 +16,7 @@ export interface AptSource {
  * The mirror in SLIPWAY_LAB_MIRROR, or else the Debian archives among this machine's own apt sources, as apt itself reads them; LAB_NO_MIRROR when there are none.
  * The answer of apt is kept in the file `memory`.
  */
-export async function debianSources(memory: string): Promise<AptSource[]> {
+export async function debianSources(memory = join(imageRoot(), 'sources.json')): Promise<AptSource[]> {
   const uri = process.env['SLIPWAY_LAB_MIRROR'];
   if (uri) return [{ uri, suite: 'stable', components: ['main'] }];
   // apt takes most of a second to say what changes once a year.
