@@ -103,7 +103,7 @@ export function refuseUnsafeVersions(context: Context): void {
     return refuse(
       'SERVER_LEFT_OUT',
       `${several(undrained.map(({ name }) => name))} cannot be drained: that is done through a control plane, and the run has none that answers`,
-      'add one to --limit, or run it without',
+      'run it when a control plane can be reached: slipway status shows what is wrong with them',
     );
   const old = [...(registeredNodes(context)?.values() ?? [])].filter(
     ({ version }) => version !== undefined && semver.minor(wanted) - semver.minor(version) > NODE_SKEW,

@@ -372,7 +372,7 @@ describe('a node that an upgrade has left behind', () => {
 
   test('is not upgraded without a control plane that drains it', () => {
     expect(() => refuseUnsafeVersions({ ...behind('1.35.4'), limit: ['w-1'] })).toThrow(
-      expect.objectContaining({ code: 'SERVER_LEFT_OUT' }),
+      expect.objectContaining({ code: 'SERVER_LEFT_OUT', hint: expect.stringContaining('when a control plane can be reached') }),
     );
   });
 });
