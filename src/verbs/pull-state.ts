@@ -7,14 +7,14 @@ import { STATE_COPIES } from '../components/backup.ts';
 import { servers } from '../components/topology.ts';
 import { INVENTORY } from '../pki/state-files.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { bringBackFiles } from './restore.ts';
+import { bringBackFiles, refuseOtherName } from './restore.ts';
 import { KNOWN, knownIn, nameOf, namesIn, ownName } from './state-copies.ts';
 
 export type Pulled = 'written' | 'same' | 'older';
 
 /**
  * Brings the newest copy that the hosts have. `older`: there is nothing in it that is not here. Throws STATE_NO_COPY, STATE_DIVERGED (refused), and as
- * readBackup and bringBackFiles.
+ * readBackup, refuseOtherName and bringBackFiles.
  */
 export async function pullState(
   open: OpenCluster,
@@ -27,6 +27,8 @@ export async function pullState(
   const [theirs, ours] = [nameOf(inventory), await ownName(open)];
   if (ours === theirs) return 'same';
   if (ours === undefined) {
+    // Keys are of no version of Kubernetes: the copy may be from before an upgrade.
+    refuseOtherName(open.cluster, copy.manifest);
     await bringBackFiles(open.file, copy);
     return 'written';
   }

@@ -41,17 +41,10 @@ export async function restore(open: OpenCluster, { confirm, ...from }: RestoreOp
 
 /**
  * Puts beside the cluster file what the operator has lost of it: the state directory, cluster.lock, and the file itself. What is there stays as it is. Returns the
- * paths that were written. Throws BACKUP_FOREIGN, BACKUP_OTHER_VERSION, STATE_OF_ANOTHER_CLUSTER (refused).
+ * paths that were written. Throws STATE_OF_ANOTHER_CLUSTER (refused).
  */
 export async function bringBackFiles(file: string, { manifest, files }: Pick<Backup, 'manifest' | 'files'>): Promise<string[]> {
   const clusterFile = resolve(file);
-  const isThere = (path: string): Promise<boolean> =>
-    access(path).then(
-      () => true,
-      () => false,
-    );
-  const hasFile = await isThere(clusterFile);
-  if (hasFile) refuseOtherCluster((await loadCluster(file)).cluster, manifest);
   const state = new Map([...files].flatMap(([name, bytes]) => (name.startsWith('state/') ? [[name.slice('state/'.length), bytes]] : [])));
   const directory = stateDirectory(clusterFile, manifest.cluster);
   const written = (await bringBackState(directory, { files: state, cluster: manifest.cluster })) === 'written' ? [directory] : [];
@@ -66,14 +59,30 @@ export async function bringBackFiles(file: string, { manifest, files }: Pick<Bac
   return written;
 }
 
-/** Throws BACKUP_FOREIGN and BACKUP_OTHER_VERSION (refused). */
-export function refuseOtherCluster({ name, kubernetes }: Pick<Cluster, 'name' | 'kubernetes'>, manifest: Manifest): void {
+const isThere = (path: string): Promise<boolean> =>
+  access(path).then(
+    () => true,
+    () => false,
+  );
+
+/** Whether a backup can be restored with the cluster file, if there is one. Throws as refuseOtherCluster. */
+export async function refuseOtherFile(file: string, manifest: Manifest): Promise<void> {
+  if (await isThere(file)) refuseOtherCluster((await loadCluster(file)).cluster, manifest);
+}
+
+/** Throws BACKUP_FOREIGN (refused). */
+export function refuseOtherName({ name }: Pick<Cluster, 'name'>, manifest: Manifest): void {
   if (name !== manifest.cluster)
     throw new SlipwayError(`this is a backup of the cluster ${manifest.cluster}, and the cluster file is of ${name}`, {
       code: 'BACKUP_FOREIGN',
       category: 'refused',
       hint: 'Name the cluster file of that cluster with -f, or a path without a file: it comes back from the backup.',
     });
+}
+
+/** Throws BACKUP_FOREIGN and BACKUP_OTHER_VERSION (refused). */
+export function refuseOtherCluster({ name, kubernetes }: Pick<Cluster, 'name' | 'kubernetes'>, manifest: Manifest): void {
+  refuseOtherName({ name }, manifest);
   if (semver.minor(kubernetes.version) === semver.minor(manifest.kubernetes)) return;
   throw new SlipwayError(`the backup is of Kubernetes ${manifest.kubernetes}, and the cluster file has ${kubernetes.version}`, {
     code: 'BACKUP_OTHER_VERSION',

@@ -5,6 +5,7 @@ import { isEtcdMember } from '../../components/topology.ts';
 import {
   bringBackFiles,
   discard,
+  refuseOtherFile,
   restore as restoreFrom,
   restoreSnapshot,
   snapshotBeforeUpgrade,
@@ -58,6 +59,7 @@ async function fromBackup(backup: Backup, call: Call): Promise<number> {
   const { options, io, name } = call;
   const { cluster } = backup.manifest;
   refuseWrongName(cluster, name);
+  await refuseOtherFile(options.file, backup.manifest);
   const written = await bringBackFiles(options.file, backup);
   if (written.length > 0) io.stderr.write(`From the backup: ${written.join(', ')}\n`);
   return withSession('restore', { options, io }, (session) => fromSnapshot(session, { snapshot: snapshotIn(backup), call }));

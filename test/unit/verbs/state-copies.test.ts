@@ -26,11 +26,11 @@ describe('copies of the state directory on the hosts', () => {
   afterAll(() => rm(root, { recursive: true }));
 
   /** What an operator does in a directory of their own; `make` is what a run would leave in the state directory. */
-  const operator = async (name: string) => {
+  const operator = async (name: string, text = CLUSTER) => {
     const file = join(root, name, 'cluster.yaml');
     await mkdir(join(root, name));
-    await writeFile(file, CLUSTER);
-    const { cluster } = parseCluster(CLUSTER, file);
+    await writeFile(file, text);
+    const { cluster } = parseCluster(text, file);
     const run = async <T>(work: (open: OpenCluster) => Promise<T>): Promise<T> => {
       const state = await openState(stateDirectory(file, cluster.name), { cluster: cluster.name });
       try {
@@ -83,5 +83,20 @@ describe('copies of the state directory on the hosts', () => {
     await bob.make('fourth');
     await expect(bob.pull()).rejects.toMatchObject({ code: 'STATE_DIVERGED' });
     expect(await bob.keeps()).toEqual(['first', 'fourth', 'second']);
+  });
+
+  test('are pulled whatever version the cluster file has by now, and leave its lock alone; not so for another cluster', async () => {
+    hosts = Object.fromEntries(['cp-1', 'cp-2'].map((name) => [name, shellHost(name, { root: join(root, 'upgraded') })]));
+    const before = await operator('before', `${CLUSTER}  kubernetes: { version: 1.36.3 }\n`);
+    await before.make('first');
+    await writeFile(join(root, 'before', 'cluster.lock'), 'old\n');
+    await before.push('cp-1');
+
+    const after = await operator('after', `${CLUSTER}  kubernetes: { version: 1.37.2 }\n`);
+    await writeFile(join(root, 'after', 'cluster.lock'), 'new\n');
+    expect(await after.pull()).toBe('written');
+    expect([await after.keeps(), await readFile(join(root, 'after', 'cluster.lock'), 'utf8')]).toEqual([['first'], 'new\n']);
+    const other = await operator('other', `metadata: { name: other }\n${CLUSTER}`);
+    await expect(other.pull()).rejects.toMatchObject({ code: 'BACKUP_FOREIGN' });
   });
 });
