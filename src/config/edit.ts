@@ -3,7 +3,7 @@ import { type Document, isMap, isNode, isSeq, type Node, parseDocument, stringif
 import { SlipwayError } from '../base/errors.ts';
 import { valueAt } from './issues.ts';
 import { flowText } from './render.ts';
-import type { ClusterFileInput } from './schema.ts';
+import { DEFAULT_KUBERNETES_VERSION, type ClusterFileInput } from './schema.ts';
 import { didYouMean } from './suggest.ts';
 
 export type HostInput = ClusterFileInput['spec']['hosts'][number];
@@ -74,6 +74,12 @@ export function setField(text: string, path: readonly string[], field: string | 
   const whole = document.toString({ lineWidth: 0 });
   if (isDeepStrictEqual(plain(whole), expected)) return whole;
   throw notEditable();
+}
+
+/** A file without a version of Kubernetes has meant the default of its time: where that is another one now, it comes to name it. */
+export function keepVersion(text: string, meant: string): string {
+  const path = ['spec', 'kubernetes', 'version'];
+  return meant === DEFAULT_KUBERNETES_VERSION || valueAt(plain(text), path) !== undefined ? text : setField(text, path, meant);
 }
 
 function open(text: string): { document: Document.Parsed; list: YAMLSeq; value: unknown } {

@@ -8,6 +8,7 @@ import { SlipwayError } from '../base/errors.ts';
 import { sh } from '../base/quote.ts';
 import { etcdMembers } from '../components/topology.ts';
 import type { Cluster } from '../config/cluster.ts';
+import { keepVersion } from '../config/edit.ts';
 import { loadCluster } from '../config/load.ts';
 import { writeClusterFile } from '../config/replace.ts';
 import type { LocalHandler } from '../engine/materials.ts';
@@ -48,12 +49,12 @@ export async function bringBackFiles(file: string, { manifest, files }: Pick<Bac
   const state = new Map([...files].flatMap(([name, bytes]) => (name.startsWith('state/') ? [[name.slice('state/'.length), bytes]] : [])));
   const directory = stateDirectory(clusterFile, manifest.cluster);
   const written = (await bringBackState(directory, { files: state, cluster: manifest.cluster })) === 'written' ? [directory] : [];
-  for (const [name, path] of [
-    ['cluster.lock', lockPathOf(clusterFile)],
-    ['cluster.yaml', clusterFile],
+  for (const [path, text] of [
+    [lockPathOf(clusterFile), () => files.get('cluster.lock')!.toString()],
+    [clusterFile, () => keepVersion(files.get('cluster.yaml')!.toString(), manifest.kubernetes)],
   ] as const) {
     if (await isThere(path)) continue;
-    await writeClusterFile(path, files.get(name)!.toString());
+    await writeClusterFile(path, text());
     written.push(path);
   }
   return written;
@@ -87,7 +88,7 @@ export function refuseOtherCluster({ name, kubernetes }: Pick<Cluster, 'name' | 
   throw new SlipwayError(`the backup is of Kubernetes ${manifest.kubernetes}, and the cluster file has ${kubernetes.version}`, {
     code: 'BACKUP_OTHER_VERSION',
     category: 'refused',
-    hint: `Write version: ${manifest.kubernetes} to the cluster file, restore, then slipway upgrade. Hosts with another version are given back first: slipway reset`,
+    hint: `Write ${manifest.kubernetes} to the cluster file as spec.kubernetes.version, and restore again; slipway upgrade goes on from there. Hosts with another version are given back first: slipway reset`,
   });
 }
 

@@ -62,6 +62,8 @@ async function fromBackup(backup: Backup, call: Call): Promise<number> {
   await refuseOtherFile(options.file, backup.manifest);
   const written = await bringBackFiles(options.file, backup);
   if (written.length > 0) io.stderr.write(`From the backup: ${written.join(', ')}\n`);
+  // A backup from the middle of an upgrade has the cluster file of before.
+  await refuseOtherFile(options.file, backup.manifest);
   return withSession('restore', { options, io }, (session) => fromSnapshot(session, { snapshot: snapshotIn(backup), call }));
 }
 

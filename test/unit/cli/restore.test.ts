@@ -1,0 +1,69 @@
+import { existsSync } from 'node:fs';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
+import { memberOf, SNAPSHOT, writeBackup } from '../../../src/backup/archive.ts';
+import { loadCluster } from '../../../src/config/load.ts';
+import { DEFAULT_KUBERNETES_VERSION } from '../../../src/config/schema.ts';
+import * as verb from '../../../src/verbs/restore.ts';
+import { fakeIo } from '../init/io.ts';
+
+const restoreSnapshot = jest.fn<typeof verb.restoreSnapshot>();
+jest.unstable_mockModule('../../../src/verbs/restore.ts', () => ({ ...verb, restoreSnapshot }));
+const { main } = await import('../../../src/cli/main.ts');
+
+const CLUSTER = `metadata: { name: demo }
+spec:
+  hosts: [{ name: cp-1, address: 192.0.2.1, roles: [control-plane] }]
+`;
+const OLDER = `${CLUSTER}  kubernetes: { version: 1.36.3 }\n`;
+
+let directory: string;
+const at = (name: string): string => join(directory, name);
+beforeEach(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'slipway-restore-'));
+  restoreSnapshot.mockReset().mockResolvedValue({ kind: 'unchanged' });
+});
+afterEach(() => rm(directory, { recursive: true }));
+
+/** Restores a backup of that version which has that cluster file; returns what was said. */
+async function restored(kubernetes: string, text: string): Promise<string> {
+  const identity = await generateX25519Identity();
+  await writeFile(at('key'), identity);
+  await writeBackup(at('backup'), {
+    manifest: { cluster: 'demo', id: '0'.repeat(32), taken: '2026-12-18T03:00:00.000Z', kubernetes, etcd: '3.6.0' },
+    members: Object.entries({
+      [SNAPSHOT]: 'data',
+      'cluster.yaml': text,
+      'cluster.lock': '{"version":1,"artifacts":[]}',
+      'state/inventory.json': JSON.stringify({ version: 1, cluster: 'demo', authorities: {}, secrets: {}, certificates: {} }),
+    }).map(([name, content]) => memberOf(name, content)),
+    lock: { recipients: [await identityToRecipient(identity)] },
+  });
+  const io = fakeIo({ interactive: false, env: { XDG_STATE_HOME: directory, XDG_CACHE_HOME: directory } });
+  await main(['restore', at('backup'), '-f', at('cluster.yaml'), '--identity', at('key'), '--confirm', 'demo'], io);
+  return io.err();
+}
+
+test('a backup from the middle of an upgrade is refused the first time as the second, until its file has the version', async () => {
+  expect(await restored('1.37.2', OLDER)).toMatch(/From the backup: .*cluster\.yaml[^]*BACKUP_OTHER_VERSION/);
+  expect(restoreSnapshot).not.toHaveBeenCalled();
+  await writeFile(at('cluster.yaml'), OLDER.replace('1.36.3', '1.37.2'));
+  expect(await restored('1.37.2', OLDER)).toContain('demo is as it was');
+});
+
+test('nothing comes back beside a cluster file of another version', async () => {
+  await writeFile(at('cluster.yaml'), OLDER);
+  expect(await restored('1.37.2', CLUSTER)).toContain('BACKUP_OTHER_VERSION');
+  expect([existsSync(at('demo.state')), existsSync(at('cluster.lock'))]).toEqual([false, false]);
+});
+
+test('a cluster file without a version comes back with that of the backup, where the default is another by now', async () => {
+  expect(await restored('1.36.3', CLUSTER)).toContain('demo is as it was');
+  expect((await loadCluster(at('cluster.yaml'))).cluster.kubernetes.version).toBe('1.36.3');
+  await rm(at('cluster.yaml'));
+  await restored(DEFAULT_KUBERNETES_VERSION, CLUSTER);
+  expect(await readFile(at('cluster.yaml'), 'utf8')).toBe(CLUSTER);
+});
