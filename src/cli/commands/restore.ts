@@ -113,9 +113,9 @@ const discardKept = ({ options, io }: Call): Promise<number> =>
 
 const confirming =
   (session: CommandSession, { options, io, name }: Call, warning: string): Confirm =>
-  async ({ plan, context: { cluster } }) => {
+  async ({ plan, diffs, context: { cluster } }) => {
     await session.settleDisplay();
-    io.stderr.write(`${planText(plan, { paint: painter(io.color.stderr), details: options.verbose })}\n`);
+    io.stderr.write(`${planText(plan, { paint: painter(io.color.stderr), details: options.verbose, diffs })}\n`);
     return confirmByName({ name: cluster.name, given: name, warning }, { options, io });
   };
 

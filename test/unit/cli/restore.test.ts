@@ -7,8 +7,11 @@ import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { memberOf, SNAPSHOT, writeBackup } from '../../../src/backup/archive.ts';
 import { loadCluster } from '../../../src/config/load.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../../src/config/schema.ts';
+import { makePlan } from '../../../src/engine/plan.ts';
 import * as verb from '../../../src/verbs/restore.ts';
+import { stepOf } from '../../helpers/spelt.ts';
 import { fakeIo } from '../init/io.ts';
+import { contextOf } from '../phases/context.ts';
 
 const restoreSnapshot = jest.fn<typeof verb.restoreSnapshot>();
 jest.unstable_mockModule('../../../src/verbs/restore.ts', () => ({ ...verb, restoreSnapshot }));
@@ -66,4 +69,16 @@ test('a cluster file without a version comes back with that of the backup, where
   await rm(at('cluster.yaml'));
   await restored(DEFAULT_KUBERNETES_VERSION, CLUSTER);
   expect(await readFile(at('cluster.yaml'), 'utf8')).toBe(CLUSTER);
+});
+
+test('the plan shows what changes in files', async () => {
+  restoreSnapshot.mockImplementation(async ({ cluster }, { confirm }) => {
+    const context = { ...contextOf(), cluster };
+    const action = { kind: 'file', path: '/etc/etcd/etcd.yaml', mode: '0600', owner: 'root:root', content: { text: 'new' } } as const;
+    const step = stepOf({ id: 'cp-1/p/file', host: 'cp-1', phase: 'p', summary: 'write it', reason: '', lane: 'main', action });
+    const plan = { ...makePlan({ phases: [] }, context, {}), steps: [step] };
+    await confirm({ plan, context, diffs: { [step.id]: '@@ -1 +1 @@\n-old line\n+new line' } });
+    return { kind: 'unchanged' };
+  });
+  expect(await restored('1.36.3', OLDER)).toContain('+new line');
 });
