@@ -27,6 +27,8 @@ export interface Rotated {
   waitsFor: 'signatures' | 'pods' | undefined;
   /** Of which nothing new was made: an earlier run had done that. */
   resumed: readonly Rotatable[];
+  /** Authorities that somebody has given: they stay unless they are named. */
+  spared: readonly Rotatable[];
   /** Whose kubeconfigs the cluster does not accept any more. */
   refused: readonly string[];
   /** Until when the former service-account key is accepted at least, in milliseconds since 1970; undefined: it is not. */
@@ -57,6 +59,7 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
   // Whoever has chosen an authority has chosen when another one takes its place, too.
   const own = among.filter((name) => isSecret(name) || state.inventory().authorities[name]?.ca === undefined);
   let left = names.length > 0 ? names : begun.length > 0 && !endTokens ? begun : own;
+  const spared = names.length > 0 ? [] : among.filter((name) => !own.includes(name) && !left.includes(name));
   const earlier = left.filter((name) => begun.includes(name));
   // What an earlier rotation has made may be what has leaked.
   const again = new Set(endTokens ? earlier : []);
@@ -132,6 +135,7 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
     finish,
     waitsFor,
     resumed: endTokens ? [] : earlier,
+    spared,
     refused: finish.kind === 'declined' || waitsFor ? [] : issuedTo,
     acceptedUntil: among.some(hasTokens) ? acceptedUntil(open) : undefined,
   };

@@ -166,6 +166,13 @@ const firstOf = (waitsFor: NonNullable<Rotated['waitsFor']>, took: string): stri
 const newKubeconfigs = (refused: readonly string[]): string[] =>
   refused.length > 0 ? [`New kubeconfigs for ${list(refused)}: slipway kubeconfig --user NAME`] : [];
 
+const leftAlone = (names: readonly string[]): string[] =>
+  names.length > 0
+    ? [
+        `What you have given was left alone: ${list(names)}. Replace it with slipway certs use-ca, or with slipway certs rotate-ca ${names.join(' ')}`,
+      ]
+    : [];
+
 function unknownNames(names: readonly string[], { verb, among }: { verb: string; among: readonly Rotatable[] }): SlipwayError {
   return new SlipwayError(verb === 'certs use-ca' ? `there is no authority ${list(names)}` : `there is no ${list(names)} to rotate`, {
     code: 'ROTATION_UNKNOWN',
@@ -182,7 +189,7 @@ function rotating(verb: string, among: readonly Rotatable[]): Handler {
     if (unknown.length > 0) throw unknownNames(unknown, { verb, among });
     return withSession(verb, { options, io }, async (session) => {
       const confirm = confirmPlan(session, { options, io });
-      const { finish, waitsFor, resumed, refused, acceptedUntil } = await rotate(session, {
+      const { finish, waitsFor, resumed, spared, refused, acceptedUntil } = await rotate(session, {
         names,
         among,
         endTokens: given['now'] === true,
@@ -194,6 +201,7 @@ function rotating(verb: string, among: readonly Rotatable[]): Handler {
           ...(resumed.length > 0
             ? [`This went on with an earlier rotation, and made no other new ${list(resumed.map(rotatableName))}.`]
             : []),
+          ...leftAlone(spared.map(rotatableName)),
           ...newKubeconfigs(refused),
           ...(acceptedUntil === undefined
             ? []

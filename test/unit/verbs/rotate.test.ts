@@ -172,3 +172,11 @@ describe('an authority is replaced without a certificate of its own', () => {
     expect(runs).toEqual(['', 'use etcd', 'drop etcd']);
   });
 });
+
+test('an authority that was given is left alone unless it is named, and that is told', async () => {
+  await withoutKey('etcd');
+  await interrupted(1, { among: authorities });
+  expect(await rotated({ among: authorities })).toMatchObject({ spared: ['etcd'] });
+  expect(state.inventory().authorities.etcd).toHaveProperty('ca');
+  expect(await rotated({ names: ['etcd'], among: authorities })).toMatchObject({ spared: [] });
+});
