@@ -1,7 +1,7 @@
 import { supportEnds } from '../artifacts/catalogue.ts';
 import type { SlipwayError } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
-import { certificates, firstEndOn, SOON } from '../checks/verify/certificates.ts';
+import { certificates, firstEnds, SOON } from '../checks/verify/certificates.ts';
 import { NO_QUORUM } from '../checks/verify/etcd.ts';
 import type { Answer } from '../checks/verify/index.ts';
 import { asFarAsKnown, declarations } from '../components/declare.ts';
@@ -115,8 +115,9 @@ const isInstalled = ({ hosts }: Known): boolean => hosts.some(({ units }) => uni
 /** What hosts have counts: the state directory knows what was issued, and nothing of what kubelets have renewed. */
 function withHeldCertificates(known: Known, answers: readonly Answer[]): Known {
   const answer = answers.find(({ id }) => id === certificates.id);
+  const ends = answer && firstEnds(answer);
   const hosts = known.hosts.map((host) => {
-    const first = answer && firstEndOn(answer, host.name);
+    const first = ends?.get(host.name);
     return first === undefined ? host : { ...host, ...certificateStatus(first, Date.parse(known.time)) };
   });
   return { ...known, hosts };

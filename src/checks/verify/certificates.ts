@@ -1,3 +1,4 @@
+import { groupBy } from '../../base/group.ts';
 import type { Host } from '../../config/cluster.ts';
 import { signsElsewhere } from '../../pki/rotation.ts';
 import type { CertificateSpec } from '../../pki/types.ts';
@@ -64,11 +65,10 @@ export const certificates: VerifyCheck = {
   },
 };
 
-/** When the first certificate of a host ends, by the answer of this check; undefined: none was seen there. */
-export function firstEndOn({ data }: CheckResult, host: string): number | undefined {
+/** When the first certificate ends on each host on which one was seen, by the answer of this check. */
+export function firstEnds({ data }: CheckResult): Map<string | undefined, number> {
   const { certificates: all = [] } = (data ?? {}) as { certificates?: readonly { host: string | undefined; ends: string }[] };
-  const ends = all.filter((one) => one.host === host).map((one) => Date.parse(one.ends));
-  return ends.length === 0 ? undefined : Math.min(...ends);
+  return new Map([...groupBy(all, ({ host }) => host)].map(([host, own]) => [host, Math.min(...own.map(({ ends }) => Date.parse(ends)))]));
 }
 
 const wantedOn = (context: VerifyContext, host: Host): CertificateSpec[] =>

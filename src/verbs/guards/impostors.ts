@@ -1,8 +1,9 @@
 import { SlipwayError, SlipwayErrors } from '../../base/errors.ts';
+import { groupBy } from '../../base/group.ts';
 import { isControlPlane } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { reservedAddressComplaint, reservedNameComplaint } from '../../config/reserved.ts';
-import { plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
+import { oncePerContext, plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { claimedName } from '../../phases/context/normalise.ts';
 import { isLocated, knownAddress, knownName } from './known-nodes.ts';
@@ -71,16 +72,22 @@ function nameComplaint(context: Context, host: Host): string | undefined {
   return ownerComplaint(context, host);
 }
 
+const unnamed = ({ cluster }: Context): Host[] => cluster.hosts.filter(({ named }) => !named);
+const byClaimedName = oncePerContext((context) =>
+  groupBy(unnamed(context), ({ name }): string | undefined => claimedName(context.facts[name])),
+);
+const byKnownName = oncePerContext((context) => groupBy(unnamed(context), (host) => knownName(context, host)));
+
 /** Hosts that were read speak for their names themselves, so that they may change their addresses; for the others the state directory does. */
 function ownerComplaint(context: Context, host: Host): string | undefined {
   const { name, address } = host;
-  const others = context.cluster.hosts.filter((one) => one !== host && !one.named);
-  const claiming = (wanted: string | undefined): Host | undefined => others.find((one) => claimedName(context.facts[one.name]) === wanted);
+  const isOther = (one: Host): boolean => one !== host;
+  const claiming = (wanted: string | undefined): Host | undefined => byClaimedName(context).get(wanted)?.find(isOther);
   const rival = claiming(name);
   if (rival) return `${name} is also that of ${rival.name}`;
   const was = knownName(context, host);
   if (was === name) return undefined;
-  const owner = others.find((one) => knownName(context, one) === name);
+  const owner = byKnownName(context).get(name)?.find(isOther);
   if (owner) return wasRead(context, owner) ? undefined : `${name} is that of ${owner.address}, and it is ${address} that says so`;
   // Addresses may have been handed on from one host to the next.
   if (claiming(was)) return undefined;
