@@ -10,7 +10,7 @@ import { STATE_COPIES } from '../components/backup.ts';
 import { servers } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { readClusterFile } from '../config/load.ts';
-import type { Context } from '../phases/context/context.ts';
+import { wasRead, type Context } from '../phases/context/context.ts';
 import { clusterId, everyHost } from '../phases/context/gather.ts';
 import { ownIdentity } from '../phases/context/identity.ts';
 import { writePrivateFile } from '../pki/private-files.ts';
@@ -81,7 +81,7 @@ export async function copyState(open: OpenCluster, { hosts, lock }: { hosts: rea
 }
 
 /** Whom the copies are for: the hosts of the control plane and of etcd, as far as they were read. */
-export const keepers = ({ cluster, facts }: Context): Host[] => servers(cluster).filter(({ name }) => facts[name] !== undefined);
+export const keepers = (context: Context): Host[] => servers(context.cluster).filter((host) => wasRead(context, host));
 
 /** The same for whoever asks for it: returns the hosts that have a copy now. */
 export async function pushState(open: OpenCluster, lock: Lock): Promise<string[]> {

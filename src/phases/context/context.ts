@@ -73,7 +73,7 @@ export const wasRead = (context: Context, { name }: Host): boolean => context.fa
 
 /** Whether it was read, and has no record of any run: nothing was installed there yet, or its system was installed anew. */
 export const isBare = (context: Context, host: Host): boolean =>
-  host.name in context.facts && Object.keys(stateOf(context, host).recorded).length === 0;
+  wasRead(context, host) && Object.keys(stateOf(context, host).recorded).length === 0;
 
 /** The hosts that a plan may change. */
 export function plannedHosts({ cluster, limit }: Pick<Context, 'cluster' | 'limit'>): Host[] {

@@ -5,7 +5,7 @@ import { etcdMembers, isEtcdMember, isServer, servers } from '../../components/t
 import type { Host } from '../../config/cluster.ts';
 import type { Plan } from '../../engine/plan.ts';
 import type { Step } from '../../engine/step.ts';
-import { plannedHosts, type Context } from '../../phases/context/context.ts';
+import { plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
 import type { Removal } from '../../phases/remove/removal.ts';
 import { cautions } from '../../phases/reset/limited.ts';
 import { serves } from '../../phases/rollout/turn.ts';
@@ -68,5 +68,5 @@ export function refuseRestartAtTheEdge(steps: readonly Step[], context: Context)
 export function serversReliedOn({ steps }: Pick<Plan, 'steps'>, context: Context): string[] {
   const changed = new Set(steps.map(({ host, concerns }) => concerns ?? host));
   if (!plannedHosts(context).some((host) => isServer(host) && changed.has(host.name))) return [];
-  return servers(context.cluster).flatMap(({ name }) => (context.states[name] === undefined ? [] : [name]));
+  return servers(context.cluster).flatMap((host) => (wasRead(context, host) ? [host.name] : []));
 }

@@ -1,6 +1,5 @@
 import { expect, test } from '@jest/globals';
 import type { Plan } from '../../../src/engine/plan.ts';
-import { emptyState } from '../../../src/engine/state.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { working } from '../../../src/verbs/run.ts';
@@ -12,8 +11,8 @@ const hosts = [...['cp-1', 'cp-2', 'cp-3'].map((name) => ({ ...server!, name }))
 
 /** Who is locked besides for one step, while cp-3 does not answer. */
 function reliedOn(step: Pick<Step, 'host' | 'concerns'>, limit?: string): readonly string[] {
-  const states = { 'cp-1': emptyState, 'cp-2': emptyState, 'w-1': emptyState };
-  const context = { ...fresh, cluster: { ...fresh.cluster, hosts }, states, ...(limit === undefined ? {} : { limit: [limit] }) };
+  const facts = { ...fresh.facts, 'cp-2': fresh.facts['cp-1']! };
+  const context = { ...fresh, cluster: { ...fresh.cluster, hosts }, facts, ...(limit === undefined ? {} : { limit: [limit] }) };
   return working({} as OpenCluster).reliesOn!({ steps: [step] } as unknown as Plan, context);
 }
 
