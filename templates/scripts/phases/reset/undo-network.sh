@@ -9,7 +9,7 @@ for s_n in $(sed -n -e 's/^FLANNEL_NETWORK=//p' -e 's/^pods=//p' /run/flannel/su
   ip -4 route show root "$s_n" 2>/dev/null | grep -v ' proto kernel ' | while read -r s_r; do ip -4 route delete $s_r 2>/dev/null || :; done
 done
 # Started again before it is given back, a host would else make pods in the subnet of a node that is gone.
-rm -f /run/flannel/subnet.env /etc/cni/net.d/10-slipway.conflist
+rm -f /run/flannel/subnet.env /etc/cni/net.d/10-slipway.conflist /etc/cni/net.d/10-slipway.conflist.new
 # Services of IPVS and their ipsets outlive that link, and kube-proxy is the one program here that can take them away.
 [ ! -e /sys/class/net/kube-ipvs0 ] || "$BIN/kube-proxy" --cleanup >/dev/null 2>&1 || :
 for s_l in $LINKS; do ip link delete "$s_l" 2>/dev/null || :; done

@@ -1,0 +1,27 @@
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { restoreFiles } from '../../../src/phases/reset/scripts.ts';
+import { shellHost } from '../../helpers/shell-host.ts';
+
+let root: string;
+beforeEach(() => void (root = mkdtempSync(join(tmpdir(), 'slipway-give-back-'))));
+afterEach(() => rmSync(root, { recursive: true }));
+
+test('an /etc/cni that we made keeps the files that others have put there since, and goes when it has none', async () => {
+  const host = shellHost('a', { root });
+  const cni = join(root, 'cni');
+  const networks = join(cni, 'net.d');
+  const [ours, theirs] = [join(networks, '10-slipway.conflist'), join(networks, '87-podman-bridge.conflist')];
+  mkdirSync(networks, { recursive: true });
+  for (const file of [ours, theirs]) writeFileSync(file, '{}');
+  writeFileSync(join(root, 'a/var/owned'), `${[cni, networks, ours].join('\n')}\n`);
+  const giveBack = (): Promise<unknown> => host.run(restoreFiles.replaceAll('/etc/cni', cni));
+
+  await giveBack();
+  expect(readdirSync(networks)).toEqual(['87-podman-bridge.conflist']);
+  rmSync(theirs);
+  await giveBack();
+  expect(existsSync(cni)).toBe(false);
+});
