@@ -1,6 +1,6 @@
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
-import { isSlipwayError } from '../../base/errors.ts';
+import { isSlipwayError, SlipwayError } from '../../base/errors.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { aborted, back, personAt, type Back, type Live, type Person } from '../ask/person.ts';
 import { secretFromEnvironment } from '../ask/prompts.ts';
@@ -240,21 +240,32 @@ async function finish(wizard: Wizard, { draft, blocked, person, next, confided }
   if (options.file === '-') return exitCodes.ok;
   say(`Wrote ${options.file}.`);
   const named = options.file === 'cluster.yaml' ? '' : ` -f ${options.file}`;
+  const onward = `slipway plan${named} shows what would be done; slipway apply${named} does it`;
   if (blocked) say('What is named above as an error must be mended on the hosts before the installation can begin.');
   if (person !== undefined && next !== undefined) {
     if (next.wanted !== undefined && !blocked) return next.run(next.wanted, options.file, confided);
-    const verb = await person.choose({
-      message: 'What now?',
-      choices: [
-        { value: 'plan', name: `slipway plan${named}`, description: 'Shows what would be done to the hosts, and changes nothing.' },
-        { value: 'apply', name: `slipway apply${named}`, description: 'Shows the plan, asks, and installs the cluster.' },
-        { value: 'nothing', name: 'Nothing now' },
-      ],
-      default: 'plan',
-    });
+    const verb = await person
+      .choose({
+        message: 'What now?',
+        choices: [
+          { value: 'plan', name: `slipway plan${named}`, description: 'Shows what would be done to the hosts, and changes nothing.' },
+          { value: 'apply', name: `slipway apply${named}`, description: 'Shows the plan, asks, and installs the cluster.' },
+          { value: 'nothing', name: 'Nothing now' },
+        ],
+        default: 'plan',
+      })
+      .catch((error: unknown) => {
+        if (!isSlipwayError(error) || error.code !== 'ABORTED') throw error;
+        throw new SlipwayError(`${options.file} is written; no host was changed`, {
+          code: 'ABORTED',
+          category: 'aborted',
+          cause: error,
+          hint: onward,
+        });
+      });
     if (verb === 'plan' || verb === 'apply') return next.run(verb, options.file, confided);
     if (verb === back) return exitCodes.ok;
   }
-  say(`Next: slipway plan${named} shows what would be done; slipway apply${named} does it.`);
+  say(`Next: ${onward}.`);
   return exitCodes.ok;
 }

@@ -313,6 +313,21 @@ describe('at a terminal', () => {
     expect({ exitCode, went }).toEqual({ exitCode: 2, went: [goes] });
   });
 
+  test('Ctrl-C at the question what to go on with says that the file is written', async () => {
+    const io = fakeIo({ interactive: true, env: { HOME: directory, XDG_STATE_HOME: directory } });
+    const leave = (): never => {
+      throw aborted();
+    };
+    const left = runInit(options(), io, {
+      person: person({ 'Hosts:': ['10.0.0.11'], 'What now?': [leave] }),
+      probe: hosts(),
+      judge: () => [],
+      next: { wanted: undefined, run: async () => 0 },
+    });
+    await expect(left).rejects.toMatchObject({ code: 'ABORTED', message: expect.stringContaining('cluster.yaml is written') });
+    expect(written().hosts).toHaveLength(1);
+  });
+
   test('a user that all hosts have stands in the file once', async () => {
     await run({ 'Hosts:': ['ops@10.0.0.11 ops@10.0.0.12'] });
     expect(written().hosts.map(({ ssh }) => ssh.user)).toEqual(['ops', 'ops']);
