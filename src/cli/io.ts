@@ -46,6 +46,7 @@ export function processIo(): Io {
   const watched = stdout.isTTY || stderr.isTTY;
   if (!watched) process.on('SIGHUP', () => {});
   closeDeadTerminalsAtExit();
+  if (stdin.isTTY) spareDeadTerminal(stdin);
   return {
     stdout,
     stderr,
@@ -67,6 +68,12 @@ export function processIo(): Io {
       return () => SIGNALS.forEach((signal) => process.off(signal, heard));
     },
   };
+}
+
+/** A question that ends puts back the mode of its terminal; where that has hung up, readline throws the EIO at nobody. */
+function spareDeadTerminal(stdin: typeof process.stdin): void {
+  const setRawMode = stdin.setRawMode.bind(stdin);
+  stdin.setRawMode = (mode) => (isatty(stdin.fd) ? setRawMode(mode) : stdin);
 }
 
 /** At its end Node.js puts back the settings of terminals that are still open, and aborts where one has hung up. */

@@ -19,11 +19,15 @@ export async function askSecret(io: Io, message: string): Promise<string> {
 
 type Kind = { type: 'input' } | { type: 'confirm'; default: boolean } | { type: 'password'; mask: string };
 
-/** On standard error: standard output may be a file. Ctrl-C or a signal at the question means that nothing was wanted. */
+/** On standard error: standard output may be a file. Ctrl-C, a signal or the end of the input at the question means that nothing was wanted. */
 async function asking<T>(io: Io, message: string, kind: Kind): Promise<T> {
   const { createPromptModule } = await import('inquirer');
+  const input = new AbortController();
+  const ended = (): void => input.abort();
+  io.stdin.once('end', ended);
   try {
-    const { answer } = await interruptible(io, (signal) => {
+    const { answer } = await interruptible(io, (interrupted) => {
+      const signal = AbortSignal.any([interrupted, input.signal]);
       const prompt = createPromptModule({ input: io.stdin, output: screen(io.stderr), signal });
       return prompt<{ answer: T }>([{ ...kind, name: 'answer', message: shown(message) }]);
     });
@@ -32,5 +36,7 @@ async function asking<T>(io: Io, message: string, kind: Kind): Promise<T> {
     if (error instanceof Error && ['ExitPromptError', 'AbortPromptError'].includes(error.name))
       throw new SlipwayError('nothing was changed', { code: 'ABORTED', category: 'aborted', cause: error });
     throw error;
+  } finally {
+    io.stdin.off('end', ended);
   }
 }

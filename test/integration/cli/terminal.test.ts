@@ -85,8 +85,9 @@ describe('a terminal that hangs up', () => {
     expect(await hungUp('"$0" program.mjs work', /working/)).toEqual({ out: 'stopped', code: '0' });
   });
 
-  test('leaves no program waiting for an answer', async () => {
-    expect((await hungUp('"$0" program.mjs >out', /Passphrase/)).code).not.toBe('');
+  test('ends a question as Ctrl-C does', async () => {
+    // The signal itself may come when the program has nothing left to do.
+    expect(await hungUp('"$0" program.mjs >out', /Passphrase/)).toEqual({ out: 'ABORTED', code: expect.stringMatching(/^(0|129)$/) });
   });
 
   test('is nothing to a run under nohup', async () => {
