@@ -5,12 +5,12 @@ import { etcdClientUrl, isControlPlane, leasesInEtcd } from '../../components/to
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import { stepId, type Desired } from '../../engine/step.ts';
-import { knownMembers, peerUrl, type Member } from '../../view/members.ts';
+import { peerUrl, type Member } from '../../view/members.ts';
 import { plannedHosts, wasRead, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
 import { untilDone } from '../steps/manifests.ts';
 import { reloadStep, servesStep } from '../steps/step-ids.ts';
-import { afterwards, reached, staying, stepOf, type Removal } from './removal.ts';
+import { listedMembers, reached, staying, stepOf, type Removal } from './removal.ts';
 
 /** A control plane stops serving before its etcd goes; a member leaves while it still counts. */
 export function leaveEtcd({ dead }: Removal): Phase<Context> {
@@ -19,7 +19,7 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
     title: 'Leave etcd',
     summary: 'Stops the control plane of the host, and takes its member out of etcd.',
     plan(context) {
-      const known = knownMembers(afterwards(context));
+      const known = listedMembers(context);
       const unlisted = reached(context).map(reloadStep);
       const unnamed = reached(context)
         .filter(isControlPlane)

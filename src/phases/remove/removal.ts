@@ -1,6 +1,7 @@
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import { waiting, type StepId } from '../../engine/step.ts';
+import { knownMembers, type KnownMembers } from '../../view/members.ts';
 import { plannedHosts, wasRead, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
 import { removalStep } from '../steps/step-ids.ts';
@@ -22,6 +23,9 @@ export const staying = (context: Context): Host[] => context.cluster.hosts.filte
 /** The same with the cluster that is left. */
 export const afterwards = (context: Context): Context => ({ ...context, cluster: { ...context.cluster, hosts: staying(context) } });
 export const reached = (context: Context): Host[] => staying(context).filter((host) => wasRead(context, host));
+
+/** The members of etcd as a control plane that stays lists them: it is one of those that takes a member out. */
+export const listedMembers = (context: Context): KnownMembers | undefined => knownMembers(afterwards(context));
 
 /** A phase of reset, once the cluster needs the host no more. */
 export function onceLeft(phase: Phase<Context>): Phase<Context> {

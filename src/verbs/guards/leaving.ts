@@ -3,6 +3,7 @@ import { list } from '../../base/words.ts';
 import { controlPlanes, isEtcdMember, isServer, leasesInEtcd } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
+import { listedMembers } from '../../phases/remove/removal.ts';
 import { knownMembers, quorumOf } from '../../view/members.ts';
 import { registeredNodes, removedNodes } from '../../view/nodes.ts';
 
@@ -52,10 +53,13 @@ export function refuseUnsafe(context: Context, { dead, healthy }: { dead: boolea
       `in this order, each when the one before is done: ${leaving.map(({ name }) => `slipway remove ${name}`).join('; ')}`,
     );
   const [member] = leaving;
-  const members = knownMembers(context)?.members.filter(({ learner }) => !learner);
+  const members = listedMembers(context)?.members.filter(({ learner }) => !learner);
   if (!member) return;
   if (!members)
-    return refuse('etcd does not answer, so that no member can leave it', 'bring the others up first: slipway status shows what is down');
+    return refuse(
+      'etcd answers on no control plane that stays, so that no member can leave it',
+      'bring the others up first: slipway status shows what is down',
+    );
   if (!members.some(({ name }) => name === member.name)) return;
   const others = members.filter(({ name }) => name !== member.name && healthy.has(name)).length;
   const now = others + (dead || !healthy.has(member.name) ? 0 : 1);

@@ -250,6 +250,10 @@ describe('a removal', () => {
     expect(refusal(controlPlanes(all, { limit: ['w-1', 'w-2'] }), all)).toBe('w-1, w-2 are etcd members, and only one may leave at a time');
   });
 
+  test('of the only host on which etcd answers is refused: nobody would take its member out', () => {
+    expect(refusal(controlPlanes(['w-2', 'cp-1', 'w-1'], { limit: ['w-2'] }), all)).toMatch(/^etcd answers on no control plane that stays/);
+  });
+
   test('of all control planes is refused', () => {
     const { cluster } = controlPlanes(all);
     expect(() => refuseLast(cluster, all)).toThrow('it would leave no control plane');
