@@ -5,12 +5,12 @@ import { etcdClientUrl, isControlPlane, leasesInEtcd } from '../../components/to
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import { stepId, type Desired } from '../../engine/step.ts';
-import { peerUrl, type Member } from '../../view/members.ts';
+import type { Member } from '../../view/members.ts';
 import { plannedHosts, wasRead, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
 import { untilDone } from '../steps/manifests.ts';
 import { reloadStep, servesStep } from '../steps/step-ids.ts';
-import { listedMembers, reached, staying, stepOf, type Removal } from './removal.ts';
+import { listedMembers, memberOf, reached, staying, stepOf, type Removal } from './removal.ts';
 
 /** A control plane stops serving before its etcd goes; a member leaves while it still counts. */
 export function leaveEtcd({ dead }: Removal): Phase<Context> {
@@ -25,8 +25,7 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
         .filter(isControlPlane)
         .map((host) => servesStep(host, kubeApiserver));
       return plannedHosts(context).flatMap((host): Desired[] => {
-        // One that has never started has no name yet.
-        const member = known?.members.find((one) => one.name === host.name || (one.name === '' && isAt(host, one)));
+        const member = memberOf(context, host);
         const stopApi: Desired = {
           id: stepId(host.name, 'remove', 'control-plane'),
           host: host.name,
@@ -58,8 +57,6 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
     },
   };
 }
-
-const isAt = (host: Host, member: Member): boolean => host.privateAddress !== undefined && member.peerUrl === peerUrl(host);
 
 interface Leaving {
   host: Host;

@@ -1,7 +1,7 @@
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import { waiting, type StepId } from '../../engine/step.ts';
-import { knownMembers, type KnownMembers } from '../../view/members.ts';
+import { knownMembers, peerUrl, type KnownMembers, type Member } from '../../view/members.ts';
 import { plannedHosts, wasRead, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
 import { removalStep } from '../steps/step-ids.ts';
@@ -26,6 +26,12 @@ export const reached = (context: Context): Host[] => staying(context).filter((ho
 
 /** The members of etcd as a control plane that stays lists them: it is one of those that takes a member out. */
 export const listedMembers = (context: Context): KnownMembers | undefined => knownMembers(afterwards(context));
+
+/** What a host is to etcd, whatever roles its line has. One that has never started has no name yet. */
+export const memberOf = (context: Context, host: Host): Member | undefined =>
+  listedMembers(context)?.members.find((one) => one.name === host.name || (one.name === '' && isAt(host, one)));
+
+const isAt = (host: Host, member: Member): boolean => host.privateAddress !== undefined && member.peerUrl === peerUrl(host);
 
 /** A phase of reset, once the cluster needs the host no more. */
 export function onceLeft(phase: Phase<Context>): Phase<Context> {

@@ -8,6 +8,7 @@ import type { Cluster, Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
 import { nodesOfOtherBackends } from '../../phases/nodes.ts';
+import { memberOf } from '../../phases/remove/removal.ts';
 import { changesMinor } from '../../phases/rollout/away.ts';
 import { isLoaded } from '../../phases/rollout/turn.ts';
 import { registeredNodes } from '../../view/nodes.ts';
@@ -201,9 +202,15 @@ function nameChange(context: Context, { name }: Host): SlipwayError | undefined 
   );
 }
 
-/** Under another name a host would be wiped without being drained or leaving etcd. Throws NODE_RENAMED, HOST_CLONED (refused). */
+/**
+ * Under another name or with fewer roles a host would be wiped without being drained, or without a look at etcd's quorum.
+ *
+ * @throws SlipwayError NODE_RENAMED, HOST_CLONED, ROLE_CHANGED (refused).
+ */
 export function refuseMistaken(context: Context): void {
-  const [error] = plannedHosts(context).flatMap((host) => nameChange(context, host) ?? []);
+  const [error] = plannedHosts(context).flatMap(
+    (host) => nameChange(context, host) ?? roleChange(context, host) ?? unsaidMember(context, host) ?? [],
+  );
   if (error) throw error;
 }
 
@@ -287,19 +294,25 @@ function backendChanges(context: Context): SlipwayError[] {
   ];
 }
 
-/** What a host still is though the file does not say so any more. */
 function roleChanges(context: Context): SlipwayError[] {
-  return context.cluster.hosts.flatMap((host) => {
-    if (context.facts[host.name]?.cluster === undefined) return [];
-    const has = (daemon: string): boolean => isLoaded(context, host, `${daemon}.service`);
-    const had = [
-      ...(!isControlPlane(host) && has('kube-apiserver') ? ['control-plane'] : []),
-      ...(!isEtcdMember(host) && hasData(context, host) && has('etcd') ? ['etcd'] : []),
-      ...(!isNode(host) && !has('kube-apiserver') && has('kubelet') ? ['worker'] : []),
-    ];
-    return had.length === 0 ? [] : [roleChanged(host, had)];
-  });
+  return context.cluster.hosts.flatMap((host) => roleChange(context, host) ?? []);
 }
+
+/** What a host still is though the file does not say so any more. */
+function roleChange(context: Context, host: Host): SlipwayError | undefined {
+  if (context.facts[host.name]?.cluster === undefined) return undefined;
+  const has = (daemon: string): boolean => isLoaded(context, host, `${daemon}.service`);
+  const had = [
+    ...(!isControlPlane(host) && has('kube-apiserver') ? ['control-plane'] : []),
+    ...(!isEtcdMember(host) && hasData(context, host) && has('etcd') ? ['etcd'] : []),
+    ...(!isNode(host) && !has('kube-apiserver') && has('kubelet') ? ['worker'] : []),
+  ];
+  return had.length === 0 ? undefined : roleChanged(host, had);
+}
+
+/** Of a host that is dead, or has lost its disk, only etcd can tell. */
+const unsaidMember = (context: Context, host: Host): SlipwayError | undefined =>
+  !isEtcdMember(host) && memberOf(context, host) ? roleChanged(host, ['etcd']) : undefined;
 
 function roleChanged(host: Host, had: readonly string[]): SlipwayError {
   return new SlipwayError(

@@ -210,6 +210,15 @@ describe('what a running cluster cannot change', () => {
     expect(refusals({ ...of, facts, states })).toEqual([
       'ROLE_CHANGED w-1 is worker in the cluster file, and still has the role control-plane and etcd in the cluster -> write its roles as they were, take it out with slipway remove w-1, then add it with its new roles: slipway join',
     ]);
+    expect(() => refuseMistaken({ ...of, facts, states, limit: ['w-1'] })).toThrow('still has the role control-plane and etcd');
+    expect(() => refuseMistaken({ ...of, facts, states, limit: ['w-2'] })).not.toThrow();
+  });
+
+  test('the removal of a dead worker that etcd lists as a member', () => {
+    const members = 'member, 1abc, started, w-1, https://10.0.0.21:2380, x, false';
+    const context = { ...contextOf(), states: { 'cp-1': { ...emptyState, probes: { members } } } };
+    expect(() => refuseMistaken({ ...context, limit: ['w-1'] })).toThrow('still has the role etcd');
+    expect(() => refuseMistaken({ ...context, limit: ['w-2'] })).not.toThrow();
   });
 
   test('the name that nodes still reach the API at, unless it stays in the certificates', () => {
