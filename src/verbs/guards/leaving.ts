@@ -3,9 +3,10 @@ import { list } from '../../base/words.ts';
 import { controlPlanes, isEtcdMember, isServer, leasesInEtcd } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
-import { listedMembers } from '../../phases/remove/removal.ts';
+import { listedMembers, type Removal } from '../../phases/remove/removal.ts';
 import { knownMembers, quorumOf } from '../../view/members.ts';
 import { registeredNodes, removedNodes } from '../../view/nodes.ts';
+import type { OpenCluster } from '../open/cluster.ts';
 
 /** Whether hosts could leave at all. Throws REMOVE_UNSAFE (refused). */
 export function refuseLast(cluster: Cluster, names: readonly string[]): void {
@@ -35,8 +36,22 @@ export function refuseUnknown(context: Context): void {
   }
 }
 
+/** No reason to refuse: a node stays Ready for most of a minute after its host went off. */
+export const warnOfLiving =
+  ({ dead }: Pick<Removal, 'dead'>) =>
+  (context: Context, { emit }: Pick<OpenCluster, 'emit'>): void => {
+    const living = plannedHosts(context).filter(({ name }) => dead && registeredNodes(context)?.get(name)?.ready === 'True');
+    for (const { name } of living)
+      emit({
+        code: 'warning',
+        host: name,
+        message: 'its node is Ready: unless it went off within the last minute, its pods still run, and write to volumes that others get',
+        hint: 'be sure that it is off, or remove it without --dead',
+      });
+  };
+
 /**
- * Refuses what would lose etcd's quorum. `healthy`: names of the members that answer. Throws REMOVE_UNSAFE (refused).
+ * Refuses what would lose etcd's quorum, and to take a member for dead that answers. `healthy`: names of the members that answer. Throws REMOVE_UNSAFE (refused).
  *
  * @see https://etcd.io/docs/v3.6/op-guide/runtime-configuration/
  */
@@ -61,8 +76,10 @@ export function refuseUnsafe(context: Context, { dead, healthy }: { dead: boolea
       'bring the others up first: slipway status shows what is down',
     );
   if (!members.some(({ name }) => name === member.name)) return;
+  if (dead && healthy.has(member.name))
+    refuse(`${member.name} is not dead: its member of etcd answers`, 'remove it without --dead, or turn it off first');
   const others = members.filter(({ name }) => name !== member.name && healthy.has(name)).length;
-  const now = others + (dead || !healthy.has(member.name) ? 0 : 1);
+  const now = others + (healthy.has(member.name) ? 1 : 0);
   const down = members
     .filter(({ name }) => name !== member.name && !healthy.has(name))
     .map(({ name }) => name || 'a member that never started');

@@ -239,6 +239,7 @@ describe('a removal', () => {
       'without w-1 etcd would have 1 healthy member of 2, and needs 2',
     ],
     ['a dead one of three, with another down', all, 'w-2', ['cp-1'], true, 'etcd takes no changes: 1 of its 3 members answer, and 2 must'],
+    ['a dead one that answers', all, 'w-2', all, true, 'w-2 is not dead: its member of etcd answers'],
     ['a healthy one of two', ['cp-1', 'w-1'], 'w-1', ['cp-1', 'w-1'], false, ''],
     ['a dead one of two', ['cp-1', 'w-1'], 'w-1', ['cp-1'], true, 'etcd takes no changes: 1 of its 2 members answer, and 2 must'],
     ['one that is no member any more', ['cp-1', 'w-1'], 'w-2', ['cp-1', 'w-1'], true, ''],
