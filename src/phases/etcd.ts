@@ -48,7 +48,7 @@ export const etcd: Phase<Context> = {
     return [
       ...installations.filter((installation) => !joining.includes(installation)).flatMap(rolledOut(context)),
       ...(moved ? [tellAddress(moved)] : []),
-      ...(known ? joinInTurn(context, known, { joining, moved }) : []),
+      ...(known ? joinInTurn(context, known, { joining: learnerFirst(joining, known), moved }) : []),
     ];
   },
 };
@@ -94,6 +94,12 @@ ${untilDone('s_tell', 180)}`,
   lane: 'api',
   needs: [unitStep(host, component)],
 });
+
+/** Until one that an earlier run has added is promoted, etcd takes no other. */
+function learnerFirst(joining: readonly Installation[], { members }: KnownMembers): Installation[] {
+  const learns = ({ host }: Installation): boolean => members.some((member) => member.learner && member.peerUrl === peerUrl(host));
+  return [...joining.filter(learns), ...joining.filter((one) => !learns(one))];
+}
 
 /** One new member after the other: etcd takes one learner at a time. */
 function joinInTurn(

@@ -9,8 +9,8 @@ import { plannedHosts, wasRead, type Context } from '../../phases/context/contex
 import type { Removal } from '../../phases/remove/removal.ts';
 import { cautions } from '../../phases/reset/limited.ts';
 import { serves } from '../../phases/rollout/turn.ts';
-import { unitStep } from '../../phases/steps/step-ids.ts';
-import { healthyMembers, knownMembers, MEMBER_HEALTH, quorumOf, refuseSplitEtcd } from '../../view/members.ts';
+import { promotedStep, unitStep } from '../../phases/steps/step-ids.ts';
+import { healthyMembers, knownMembers, MEMBER_HEALTH, peerUrl, quorumOf, refuseSplitEtcd } from '../../view/members.ts';
 import { refuseUnsafe } from './leaving.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 
@@ -57,6 +57,27 @@ export function refuseRestartAtTheEdge(steps: readonly Step[], context: Context)
       category: 'refused',
       where: { host: restarted.name },
       hint: `etcd has ${members.length} members and needs ${quorum}: bring ${list(away)} back, or take it out (slipway remove ${away[0]!} --dead), and run the command again`,
+    },
+  );
+}
+
+/** etcd takes one learner at a time, and keeps that of a join which was given up. Throws LEARNER_IN_THE_WAY (refused). */
+export function refuseSecondLearner(steps: readonly Step[], context: Context): void {
+  const known = knownMembers(context);
+  if (known === undefined) return;
+  const joining = etcdMembers(context.cluster).filter((host) => steps.some(({ id }) => id === promotedStep(known.by, host)));
+  const left = known.members.find((member) => member.learner && !joining.some((host) => peerUrl(host) === member.peerUrl));
+  if (left === undefined || joining.length === 0) return;
+  const name = left.name || 'NAME';
+  throw new SlipwayError(
+    `${list(joining.map((host) => host.name))} cannot be added to etcd, which still has a learner at ${left.peerUrl}`,
+    {
+      code: 'LEARNER_IN_THE_WAY',
+      category: 'refused',
+      where: { host: joining[0]!.name },
+      hint:
+        `its join did not come to its end. Have that host in the cluster file, with its name, the address ${new URL(left.peerUrl).hostname} and the roles of the other members: ` +
+        `slipway join ${name} then goes on with it, and slipway remove ${name} takes it out, with --dead where it is gone`,
     },
   );
 }

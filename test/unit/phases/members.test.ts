@@ -13,7 +13,9 @@ import { healthyMembers, knownMembers, MEMBERS_PROBE } from '../../../src/view/m
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { refuseLast, refuseUnsafe } from '../../../src/verbs/guards/leaving.ts';
+import { refuseSecondLearner } from '../../../src/verbs/guards/quorum.ts';
 import { contextOf, statesAfter, stuck } from './context.ts';
+import { telling } from './going.ts';
 
 /** All three hosts of the fixture are control planes; `members` are those that etcd has. */
 function controlPlanes(
@@ -177,6 +179,29 @@ describe('members of etcd', () => {
 });
 
 const all = ['cp-1', 'w-1', 'w-2'];
+
+describe('a learner that a join has left', () => {
+  const left = (limit: readonly string[]): Context =>
+    telling(controlPlanes(['cp-1', 'w-2'], { data: ['cp-1'], limit }), ['cp-1', MEMBERS_PROBE], (told) =>
+      told.replace(/started, w-2, (\S+) .*/, 'unstarted, , $1 , true'),
+    );
+  const check = (context: Context) => (): void => refuseSecondLearner(etcdSteps(context), context);
+
+  test('is named before another member is begun with', () => {
+    expect(join.planChecks).toContain(refuseSecondLearner);
+    expect(check(left(['w-1']))).toThrow(/^w-1 cannot be added to etcd, which still has a learner at https:.*:2380$/);
+  });
+
+  test('is in the way of nobody who adds no member', () => {
+    expect(check(left(['cp-1']))).not.toThrow();
+  });
+
+  test('goes first among those that join', () => {
+    const context = left(all);
+    expect(check(context)).not.toThrow();
+    expect(etcdSteps(context).find(({ id }) => id === 'cp-1/etcd/add-w-1')!.needs).toContain('cp-1/etcd/promote-w-2');
+  });
+});
 
 describe('a single member of etcd', () => {
   const moved = (at: string | undefined): Context => {
