@@ -9,15 +9,15 @@ import { isFromElsewhere } from '../phases/admission.ts';
 import type { Reach } from '../phases/context/gather.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying, type ChangingOptions } from './planning.ts';
-import { carryOut, noting } from './run.ts';
+import { carryOut, noting, type Edit } from './run.ts';
 
 export interface JoinOptions extends ChangingOptions {
-  /** What the cluster file is to say when the hosts are in the cluster; undefined: it has them already. */
-  text?: string | undefined;
+  /** Writes the hosts to the cluster file when they are in the cluster; undefined: it has them already. */
+  edit?: Edit | undefined;
 }
 
 /** Brings the hosts of the limit into a running cluster through one control plane, whatever the state of all other hosts. */
-export async function join(open: OpenCluster, { text, ...options }: JoinOptions): Promise<Finish> {
+export async function join(open: OpenCluster, { edit, ...options }: JoinOptions): Promise<Finish> {
   const reach = reachFor(open);
   const pipeline = applying(open, {
     ...options,
@@ -26,8 +26,8 @@ export async function join(open: OpenCluster, { text, ...options }: JoinOptions)
     whom: { reach },
     wider: (context) => (reach.beside === 'observer' && isFromElsewhere(context) ? { reach: { beside: 'all' } } : undefined),
   });
-  if (text === undefined) return carryOut(open, pipeline, { pays: true });
-  return carryOut(open, noting(pipeline, open.file, text), { pays: true }).catch((error: unknown) => {
+  if (edit === undefined) return carryOut(open, pipeline, { pays: true });
+  return carryOut(open, noting(pipeline, open.file, edit), { pays: true }).catch((error: unknown) => {
     if (!isSlipwayError(error) || error.code !== 'CERTIFICATES_UNSIGNED') throw error;
     // Requests are made for the hosts of the file, and this one gets there only when it has joined.
     throw new SlipwayError(error.message, {
@@ -44,7 +44,7 @@ export function reachFor({ cluster, limit = [] }: Pick<OpenCluster, 'cluster' | 
 }
 
 /** The host of the file that is the one described: the same command again goes on where the one before was ended. */
-export function inFile({ name, address, roles }: HostInput, hosts: readonly Host[]): Host | undefined {
+function inFile({ name, address, roles }: HostInput, hosts: readonly Host[]): Host | undefined {
   return hosts.find(
     (host) =>
       host.address === address &&
@@ -55,6 +55,7 @@ export function inFile({ name, address, roles }: HostInput, hosts: readonly Host
 
 /** The cluster file with the host. Where all control planes keep etcd, and the file says so of each, a new one does too. */
 export function withHost(before: string, { added, file }: { added: HostInput; file: string }): string {
+  if (inFile(added, parseCluster(before, file).cluster.hosts)) return before;
   const text = addHost(before, added);
   const { cluster } = parseCluster(text, file);
   const apart = controlPlanes(cluster).filter((host) => !isEtcdMember(host));

@@ -1,5 +1,6 @@
 import { isSlipwayError } from '../base/errors.ts';
 import { explainUnits } from '../checks/verify/unit-log.ts';
+import { readClusterFile } from '../config/load.ts';
 import { writeClusterFile } from '../config/replace.ts';
 import type { Diffs } from '../engine/current.ts';
 import { runPipeline, type Finish, type Pipeline } from '../engine/pipeline.ts';
@@ -86,12 +87,18 @@ export async function renewCopies(open: OpenCluster, context: Context): Promise<
   });
 }
 
-/** The same pipeline, which in the end notes in the cluster file what is so then; that it can is tried before anybody agrees. */
-export const noting = (pipeline: VerbPipeline, file: string, text: string): VerbPipeline => ({
+/** Makes of the text of a cluster file what it is to say after a run. */
+export type Edit = (text: string) => string;
+
+/**
+ * The same pipeline, which in the end notes in the cluster file what is so then, and keeps what others have written there meanwhile; that it can is tried
+ * before anybody agrees.
+ */
+export const noting = (pipeline: VerbPipeline, file: string, edit: Edit): VerbPipeline => ({
   ...pipeline,
   confirm: async (plan, gathered) => {
     await refuseUnwritable(file);
     return pipeline.confirm(plan, gathered);
   },
-  record: async () => writeClusterFile(file, text),
+  record: async () => writeClusterFile(file, edit(await readClusterFile(file))),
 });

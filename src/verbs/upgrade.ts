@@ -4,20 +4,20 @@ import type { Context } from '../phases/context/context.ts';
 import { plan } from './apply.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying, type ChangingOptions, type PlanningOptions, type Wanted } from './planning.ts';
-import { carryOut, noting } from './run.ts';
+import { carryOut, noting, type Edit } from './run.ts';
 
 type Upgrading = NonNullable<Context['upgrading']>;
 
 export interface UpgradeOptions extends ChangingOptions {
-  /** What the cluster file is to say when the cluster is there: as `open` has it already. */
-  text: string;
+  /** Writes the version to the cluster file when the cluster is there: `open` has it already. */
+  edit: Edit;
   upgrading: Upgrading;
 }
 
 /** Takes the cluster to the version that it is opened with, be it the one before, and notes it in the cluster file. */
-export async function upgrade(open: OpenCluster, { text, upgrading, ...options }: UpgradeOptions): Promise<Finish> {
+export async function upgrade(open: OpenCluster, { edit, upgrading, ...options }: UpgradeOptions): Promise<Finish> {
   const pipeline = applying(open, { ...options, ...towards(upgrading) });
-  return carryOut(open, noting(pipeline, open.file, text), { pays: true });
+  return carryOut(open, noting(pipeline, open.file, edit), { pays: true });
 }
 
 /** What that would do, looked at as well as the upgrade itself looks. */

@@ -2,7 +2,7 @@ import { SlipwayError } from '../../base/errors.ts';
 import type { HostInput } from '../../config/edit.ts';
 import { readClusterFile } from '../../config/load.ts';
 import { parseCluster } from '../../config/parse.ts';
-import { inFile, join as joinHosts, withHost } from '../../verbs/join.ts';
+import { join as joinHosts, withHost } from '../../verbs/join.ts';
 import { hostsTold } from '../../verbs/open/limit.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
 import { ending } from '../result/ending.ts';
@@ -16,15 +16,16 @@ export const join: Handler = async ({ args, options: given }, io) => {
   const { file } = shared;
   const before = await readClusterFile(file);
   const described = newHost(args, given);
-  const there = described && inFile(described, parseCluster(before, file).cluster.hosts);
-  const text = described && !there ? withHost(before, { added: described, file }) : undefined;
-  const loaded = parseCluster(text ?? before, file);
+  const withNew = (text: string): string => (described ? withHost(text, { added: described, file }) : text);
+  const after = withNew(before);
+  const edit = after === before ? undefined : withNew;
+  const loaded = parseCluster(after, file);
   const names = hostsTold(loaded.cluster, described ? [described.name ?? described.address] : args);
   if (names.length === 0)
     throw usage('which hosts?', 'slipway join w-7 w-8, or slipway join --address ADDRESS for one that is not in the cluster file');
   const options = { ...shared, limit: names };
   return withSession('join', { options, io, loaded }, async (session) => {
-    const finish = await joinHosts(session, { ...options, text, confirm: confirmPlan(session, { options, io }) });
+    const finish = await joinHosts(session, { ...options, edit, confirm: confirmPlan(session, { options, io }) });
     return ending(session, { finish, options, io }, (took) =>
       finish.kind === 'unchanged'
         ? `Nothing to change: ${names.join(', ')} is in the cluster (${took}).`

@@ -37,8 +37,8 @@ export const upgrade: Handler = async ({ options: given }, io) => {
   };
   const rollout = rolloutOption(given['maxUnavailable'] as string | undefined);
   const to = told ?? (await proposed({ options, io }, back ? 'back' : 'next'));
-  const text = setField(before, ['spec', 'kubernetes', 'version'], to);
-  const { cluster, ...parsed } = parseCluster(text, options.file);
+  const edit = (text: string): string => setField(text, ['spec', 'kubernetes', 'version'], to);
+  const { cluster, ...parsed } = parseCluster(edit(before), options.file);
   const loaded = { ...parsed, cluster: { ...cluster, rollout: { ...cluster.rollout, ...rollout } } };
   const note = await lastUpgrade(io, cluster.name);
   return withSession('upgrade', { options, io, loaded }, async (session) => {
@@ -58,7 +58,7 @@ export const upgrade: Handler = async ({ options: given }, io) => {
       io.stdout.write(formatted(options.output, { text: shown, data, exact: true }));
       return exitCodes.ok;
     }
-    const finish = await upgradeCluster(session, { ...options, text, upgrading, confirm: confirmPlan(session, { options, io, note }) });
+    const finish = await upgradeCluster(session, { ...options, edit, upgrading, confirm: confirmPlan(session, { options, io, note }) });
     return ending(session, { finish, options, io }, (took) =>
       finish.kind === 'unchanged' ? `Nothing to change: the cluster runs ${to} (${took}).` : `Done in ${took}: the cluster runs ${to}.`,
     );

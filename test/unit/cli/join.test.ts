@@ -18,3 +18,8 @@ test.each([
   const { cluster } = parseCluster(text, 'cluster.yaml');
   expect(cluster.hosts.filter(({ roles }) => roles.includes('etcd')).map(({ name }) => name)).toEqual(members);
 });
+
+test('a host that the file has by now is not written twice', () => {
+  const before = fileOf('name: a, address: 10.0.0.1, roles: [control-plane]', 'name: b, address: 10.0.0.2');
+  expect(withHost(before, { added: { name: 'b', address: '10.0.0.2' }, file: 'cluster.yaml' })).toBe(before);
+});

@@ -77,8 +77,9 @@ describe('an authority that signs elsewhere', () => {
 
   test('cannot be asked for a host that joins before that is in the cluster file, and says so', async () => {
     const refusing = { cluster: whole.cluster, limit: ['w-2'], emit: () => {}, gather: () => Promise.reject(unsigned(['w-2/kubelet'])) };
-    const joining = (text?: string): Promise<unknown> => join(refusing as unknown as OpenCluster, { text, confirm: async () => true });
-    await expect(joining('with w-2')).rejects.toMatchObject({
+    const joining = (edit?: () => string): Promise<unknown> =>
+      join(refusing as unknown as OpenCluster, { edit, confirm: async () => true });
+    await expect(joining(() => 'with w-2')).rejects.toMatchObject({
       code: 'CERTIFICATES_UNSIGNED',
       hint: expect.stringMatching(/^write w-2 to the cluster file first.*slipway certs requests/),
     });
