@@ -136,7 +136,7 @@ function notEditable(cause?: unknown): SlipwayError {
   return new SlipwayError('The cluster file cannot be changed here without risk to the rest of it', {
     code: 'CLUSTER_FILE_NOT_EDITABLE',
     category: 'usage',
-    hint: 'Change the file by hand; slipway validate checks it.',
+    hint: 'Where an alias (*name) refers to what is to change, write out what it means. Else change the file by hand; slipway validate checks it.',
     cause,
   });
 }

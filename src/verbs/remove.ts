@@ -1,14 +1,11 @@
 import { remove as playbook } from '../../playbooks/remove.ts';
 import { isSlipwayError, SlipwayError } from '../base/errors.ts';
 import { removeHost } from '../config/edit.ts';
-import { readClusterFile } from '../config/load.ts';
-import { writeClusterFile } from '../config/replace.ts';
 import type { Finish } from '../engine/pipeline.ts';
 import type { Removal } from '../phases/remove/removal.ts';
 import { reachFor } from './join.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { refuseUnwritable } from './own-files.ts';
-import { carryOut, working, type Confirm, type VerbPipeline } from './run.ts';
+import { carryOut, noting, working, type Confirm, type VerbPipeline } from './run.ts';
 
 export interface RemoveOptions {
   removal: Removal;
@@ -29,14 +26,11 @@ export async function remove(open: OpenCluster, { removal, confirm }: RemoveOpti
         throw orDead(error, names);
       }
     },
-    confirm: async (plan, { context }) => {
-      await refuseUnwritable(file);
-      return confirm({ plan, context, diffs: {} });
-    },
-    // An apply must not bring them back.
-    record: async () => writeClusterFile(file, names.reduce(removeHost, await readClusterFile(file))),
+    confirm: (plan, { context }) => confirm({ plan, context, diffs: {} }),
   };
-  return carryOut(open, pipeline, { pays: true });
+  // An apply must not bring them back.
+  const edit = (text: string): string => names.reduce(removeHost, text);
+  return carryOut(open, noting(pipeline, file, edit), { pays: true });
 }
 
 /** A host that does not answer may be gone for ever. */

@@ -98,6 +98,7 @@ export const noting = (pipeline: VerbPipeline, file: string, edit: Edit): VerbPi
   ...pipeline,
   confirm: async (plan, gathered) => {
     await refuseUnwritable(file);
+    edit(await readClusterFile(file));
     return pipeline.confirm(plan, gathered);
   },
   record: async () => writeClusterFile(file, edit(await readClusterFile(file))),
