@@ -1,5 +1,6 @@
 import { join as playbook } from '../../playbooks/join.ts';
 import { isSlipwayError, SlipwayError } from '../base/errors.ts';
+import { list } from '../base/words.ts';
 import { controlPlanes, isEtcdMember, isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { addHost, type HostInput } from '../config/edit.ts';
@@ -53,12 +54,34 @@ function inFile({ name, address, roles }: HostInput, hosts: readonly Host[]): Ho
   );
 }
 
-/** The cluster file with the host. Where all control planes keep etcd, and the file says so of each, a new one does too. */
+/**
+ * The cluster file with the host. Where all control planes keep etcd, a new one does too, and its line says so where theirs do.
+ *
+ * @throws SlipwayError OPTION_INVALID (usage).
+ */
 export function withHost(before: string, { added, file }: { added: HostInput; file: string }): string {
-  if (inFile(added, parseCluster(before, file).cluster.hosts)) return before;
+  const { hosts } = parseCluster(before, file).cluster;
+  if (inFile(added, hosts)) return before;
   const text = addHost(before, added);
   const { cluster } = parseCluster(text, file);
+  // Control planes keep etcd without a word only as long as no line names it.
+  const ousted = hosts.filter((host, i) => isEtcdMember(host) && !isEtcdMember(cluster.hosts[i]!));
+  if (ousted.length > 0) return addHost(before, withoutEtcd(added, ousted));
   const apart = controlPlanes(cluster).filter((host) => !isEtcdMember(host));
   const stacked = apart.length === 1 && apart[0]!.address === added.address && controlPlanes(cluster).length > 1;
   return stacked ? addHost(before, { ...added, roles: [...(added.roles ?? []), 'etcd'] }) : text;
+}
+
+/** The same host, where it keeps etcd without a word as these do. Throws OPTION_INVALID (usage). */
+function withoutEtcd({ roles = [], ...added }: HostInput, members: readonly Host[]): HostInput {
+  if (roles.includes('control-plane')) return { ...added, roles: roles.filter((role) => role !== 'etcd') };
+  const names = list(members.map(({ name }) => name));
+  throw new SlipwayError(
+    `--role etcd would take etcd from ${names}: control planes keep it only while no host of the cluster file names it`,
+    {
+      code: 'OPTION_INVALID',
+      category: 'usage',
+      hint: `add etcd to the roles of ${names} in the cluster file, and run the command again`,
+    },
+  );
 }

@@ -315,13 +315,15 @@ const unsaidMember = (context: Context, host: Host): SlipwayError | undefined =>
   !isEtcdMember(host) && memberOf(context, host) ? roleChanged(host, ['etcd']) : undefined;
 
 function roleChanged(host: Host, had: readonly string[]): SlipwayError {
+  // Its line may be as it ever was, and another one the first that names etcd.
+  const keep = isControlPlane(host) ? 'where one host names the role etcd, all members must: add it to its roles. To take it away, ' : '';
   return new SlipwayError(
     `${host.name} is ${host.roles.join(' and ')} in the cluster file, and still has the role ${had.join(' and ')} in the cluster`,
     {
       code: 'ROLE_CHANGED',
       category: 'refused',
       where: { host: host.name },
-      hint: `write its roles as they were, take it out with slipway remove ${host.name}, then add it with its new roles: slipway join`,
+      hint: `${keep}write its roles as they were, take it out with slipway remove ${host.name}, then add it with its new roles: slipway join`,
     },
   );
 }

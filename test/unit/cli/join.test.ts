@@ -23,3 +23,11 @@ test('a host that the file has by now is not written twice', () => {
   const before = fileOf('name: a, address: 10.0.0.1, roles: [control-plane]', 'name: b, address: 10.0.0.2');
   expect(withHost(before, { added: { name: 'b', address: '10.0.0.2' }, file: 'cluster.yaml' })).toBe(before);
 });
+
+test('no host that is added takes etcd from control planes that keep it without a word', () => {
+  const before = fileOf('name: a, address: 10.0.0.1, roles: [control-plane]');
+  const adding = (...roles: ('control-plane' | 'etcd')[]): string =>
+    withHost(before, { added: { name: 'b', address: '10.0.0.2', roles }, file: 'cluster.yaml' });
+  expect(adding('control-plane', 'etcd')).toBe(adding('control-plane'));
+  expect(() => adding('etcd')).toThrow('--role etcd would take etcd from a');
+});
