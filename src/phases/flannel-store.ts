@@ -72,3 +72,13 @@ for s_k in $(s_e get --prefix --keys-only ${etcdStore.prefix}/subnets/); do
   case $(s_e get --print-value-only "$s_k") in *${quote(`"PublicIP":"${address}"`)}*) s_e del "$s_k" ;; esac
 done`;
 }
+
+/** Shell text that deletes a user of etcd, if it is there. */
+export function forgetUser(name: string): string {
+  return `${CALL}
+s_forget() {
+  s_users=$(s_e user list) || return
+  ! printf '%s\\n' "$s_users" | grep -qxF ${quote(name)} || s_e user delete ${quote(name)}
+}
+${untilDone('s_forget', 60)}`;
+}

@@ -3,7 +3,7 @@ import { isNode, KUBECTL, leasesInEtcd, nodeAddress } from '../../components/top
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import type { Desired } from '../../engine/step.ts';
-import { registeredNodes, removedNodes } from '../../view/nodes.ts';
+import { registeredNodes } from '../../view/nodes.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
 import { forgetLease } from '../flannel-store.ts';
 import { observerOf } from '../nodes.ts';
@@ -19,8 +19,8 @@ export function forgetNodes({ dead }: Removal): Phase<Context> {
     summary: 'Deletes the nodes; one that was removed as dead cannot register again should it start.',
     plan: (context) =>
       plannedHosts(context)
-        // One that was removed as dead may start again also where somebody has deleted its node already.
-        .filter((host) => isNode(host) && (registeredNodes(context)?.has(host.name) || (dead && !removedNodes(context).has(host.name))))
+        // Where its node is deleted already, one that is dead may still start again, and its pods and its lease may be left.
+        .filter((host) => isNode(host) && (registeredNodes(context)?.has(host.name) || dead || leasesInEtcd(context.cluster)))
         .map((host): Desired => ({
           id: stepOf(context, 'node', host),
           host: observerOf(context)!.name,

@@ -1,12 +1,13 @@
 import { quote } from '../../base/quote.ts';
 import { ETCDCTL, etcdctlAt } from '../../components/etcd.ts';
 import { kubeApiserver } from '../../components/kube-apiserver.ts';
-import { etcdClientUrl, isControlPlane, leasesInEtcd } from '../../components/topology.ts';
+import { etcdClientUrl, isControlPlane, isEtcdMember, leasesInEtcd } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import { stepId, type Desired } from '../../engine/step.ts';
 import type { Member } from '../../view/members.ts';
 import { plannedHosts, wasRead, type Context } from '../context/context.ts';
+import { forgetUser } from '../flannel-store.ts';
 import { observerOf } from '../nodes.ts';
 import { untilDone } from '../steps/manifests.ts';
 import { reloadStep, servesStep } from '../steps/step-ids.ts';
@@ -38,7 +39,7 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
         };
         const isThere = !dead && wasRead(context, host);
         const serves = isThere && isControlPlane(host);
-        if (!member) return serves ? [stopApi] : [];
+        if (!member) return [...(serves ? [stopApi] : []), ...deleteUser(context, host)];
         return [
           ...(serves ? [stopApi] : []),
           {
@@ -48,14 +49,30 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
             summary: `take ${host.name} out of etcd`,
             action: {
               kind: 'script',
-              script: leaveScript(context, { host, member, heir: isThere ? heirOf(context, known!.members, member) : undefined }),
+              script: leaveScript({ host, member, heir: isThere ? heirOf(context, known!.members, member) : undefined }),
             },
             after: [stepOf(context, 'drain', host), stopApi.id, ...unnamed],
           },
+          ...deleteUser(context, host),
         ];
       });
     },
   };
+}
+
+/** Where etcd asks its clients who they are. The host's certificate outlives its membership, which a restore may have ended. */
+function deleteUser(context: Context, host: Host): Desired[] {
+  if (!leasesInEtcd(context.cluster) || !isEtcdMember(host)) return [];
+  return [
+    {
+      id: stepOf(context, 'etcd-user', host),
+      host: observerOf(context)!.name,
+      concerns: host.name,
+      summary: `delete the user ${host.name} of etcd`,
+      action: { kind: 'script', script: forgetUser(host.name) },
+      after: [stepOf(context, 'drain', host), stepOf(context, 'leave-etcd', host)],
+    },
+  ];
 }
 
 interface Leaving {
@@ -65,13 +82,11 @@ interface Leaving {
   heir: Member | undefined;
 }
 
-function leaveScript(context: Context, { host, member, heir }: Leaving): string {
+function leaveScript({ host, member, heir }: Leaving): string {
   return [
     // A leader that just goes leaves an election behind, and requests that wait for its end. Whoever does not lead refuses this.
     ...(heir ? [`${etcdctlAt(quote(etcdClientUrl(host)))} --command-timeout=5s move-leader ${quote(heir.id)} >/dev/null 2>&1 || :`] : []),
     untilDone(`${ETCDCTL} --command-timeout=10s member remove ${quote(member.id)}`, 60),
-    // What etcd asks its clients for: the host's certificate outlives its membership.
-    ...(leasesInEtcd(context.cluster) ? [`${ETCDCTL} --command-timeout=10s user delete ${quote(host.name)} || :`] : []),
   ].join('\n');
 }
 

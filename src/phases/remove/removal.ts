@@ -4,7 +4,7 @@ import { waiting, type StepId } from '../../engine/step.ts';
 import { knownMembers, peerUrl, type KnownMembers, type Member } from '../../view/members.ts';
 import { plannedHosts, wasRead, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
-import { removalStep } from '../steps/step-ids.ts';
+import { removalStep, type RemovalPart } from '../steps/step-ids.ts';
 
 export interface Removal {
   /** The hosts are gone for ever: nothing is done on them. */
@@ -16,8 +16,7 @@ export interface Removal {
 }
 
 /** What the observer does for a host that leaves; nothing is planned of it that is done already. */
-export const stepOf = (context: Context, what: 'drain' | 'leave-etcd' | 'node', host: Host): StepId =>
-  removalStep(observerOf(context)!, what, host);
+export const stepOf = (context: Context, what: RemovalPart, host: Host): StepId => removalStep(observerOf(context)!, what, host);
 
 export const staying = (context: Context): Host[] => context.cluster.hosts.filter((host) => !plannedHosts(context).includes(host));
 /** The same with the cluster that is left. */

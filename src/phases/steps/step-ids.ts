@@ -64,7 +64,9 @@ export const drainStep = (observer: Named, host: Named): StepId => stepId(observ
 export const uncordonStep = (observer: Named, host: Named): StepId => stepId(observer.name, 'drain-nodes', `uncordon-${host.name}`);
 
 /** What the observer does for a host that leaves. */
-export const removalStep = (observer: Named, what: 'drain' | 'leave-etcd' | 'node', host: Named): StepId =>
+export const removalStep = (observer: Named, what: RemovalPart, host: Named): StepId =>
   stepId(observer.name, 'remove', `${what}-${host.name}`);
 /** A part of giving a host back. */
 export const resetStep = (host: Named, slug: string): StepId => stepId(host.name, 'reset', slug);
+
+export type RemovalPart = 'drain' | 'leave-etcd' | 'etcd-user' | 'node';

@@ -208,3 +208,25 @@ test('a host that is said to be dead is warned of while its node is Ready', () =
   expect(warned('True', true)).toMatchObject([{ code: 'warning', host: 'w-1' }]);
   expect([warned('Unknown', true), warned('True', false)]).toEqual([[], []]);
 });
+
+describe('a removal of which member and node are gone already', () => {
+  function scripts(dead: boolean, store: 'etcd' | 'kubernetes'): string {
+    const begun = running(['w-2'], ['control-plane', 'etcd'], ['cp-1', 'w-1']);
+    const noMember = telling(begun, ['cp-1', MEMBERS_PROBE], (told) => told.replace(/\n.* w-2, .*/, ''));
+    const { cluster, ...rest } = telling(noMember, ['cp-1', NODES_PROBE], (told) => (dead ? `${told}\nours w-2 "!removed"` : told));
+    const network = { ...cluster.network, flannel: { ...cluster.network.flannel, store } };
+    const { steps } = makePlan(remove({ ...removal, dead }), { ...rest, cluster: { ...cluster, network } }, rest.states);
+    expect(stuck(steps)).toEqual([]);
+    return steps.map(({ action }) => (action.kind === 'script' ? action.script : '')).join('\n');
+  }
+
+  test.each([true, false])("deletes its user and its lease in flannel's store (dead: %s)", (dead) => {
+    expect(scripts(dead, 'etcd')).toMatch(/user delete w-2\n[^]*PublicIP/);
+    expect(scripts(dead, 'etcd')).not.toContain('member remove');
+    expect(scripts(dead, 'kubernetes')).not.toContain('user delete');
+  });
+
+  test('deletes the pods of a dead host', () => {
+    expect(scripts(true, 'kubernetes')).toMatch(/delete node w-2.*\n.*delete pods/);
+  });
+});
