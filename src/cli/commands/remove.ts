@@ -1,3 +1,6 @@
+import { list } from '../../base/words.ts';
+import { isServer } from '../../components/topology.ts';
+import type { Host } from '../../config/cluster.ts';
 import { loadCluster } from '../../config/load.ts';
 import type { Removal } from '../../phases/remove/removal.ts';
 import { refuseLast } from '../../verbs/guards/leaving.ts';
@@ -19,17 +22,25 @@ export const remove: Handler = async ({ args, options: given }, io) => {
   const options = { ...globalOptions(given), limit: args };
   const loaded = await loadCluster(options.file);
   const names = hostsTold(loaded.cluster, args);
+  const hosts = loaded.cluster.hosts.filter(({ name }) => names.includes(name));
   refuseLast(loaded.cluster, names);
   return withSession('remove', { options, io, loaded }, async (session) => {
     const finish = await removeHosts(session, { removal, confirm: confirmPlan(session, { options, io }) });
-    return ending(
-      session,
-      { finish, options, io },
-      (took) =>
-        `Done in ${took}: ${names.join(', ')} left the cluster and ${options.file}.` +
-        (removal.dead
-          ? '\nNothing was done on what is gone. Should it start again, the cluster refuses it until slipway join; slipway reset --limit with the old file cleans it.'
-          : ''),
+    return ending(session, { finish, options, io }, (took) =>
+      [`Done in ${took}: ${names.join(', ')} left the cluster and ${options.file}.`, ...(removal.dead ? leftOnDead(hosts) : [])].join('\n'),
     );
   });
 };
+
+/** What somebody should know of hosts that were not cleaned. */
+export function leftOnDead(hosts: readonly Host[]): string[] {
+  const servers = hosts.filter(isServer).map(({ name }) => name);
+  return [
+    'Nothing was done on what is gone. Should it start again, it is no node or member until slipway join; slipway reset --limit with the old file cleans it.',
+    ...(servers.length === 0
+      ? []
+      : [
+          `The keys on ${list(servers)} still open the cluster: erase the disk. If others may have it: slipway certs rotate-ca, slipway secrets rotate --now, then new Secrets.`,
+        ]),
+  ];
+}
