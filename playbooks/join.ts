@@ -6,6 +6,7 @@ import type { Context } from '../src/phases/context/context.ts';
 import { userManifests } from '../src/phases/user-manifests.ts';
 import { refuseUnknownVersions } from '../src/verbs/guards/versions.ts';
 import type { OpenCluster } from '../src/verbs/open/cluster.ts';
+import { theNewcomersWork } from '../src/verbs/verifications.ts';
 import { apply, checksButVersions } from './apply.ts';
 
 /** What the others must know of a newcomer. */
@@ -20,5 +21,5 @@ export const join: Playbook<Context, OpenCluster> = {
   checks: [refuseUnknownVersions, ...checksButVersions],
   phases: apply.phases.filter((phase) => phase !== addons && phase !== userManifests).map((phase) => others.get(phase) ?? phase),
   planChecks: apply.planChecks,
-  verification: apply.verification,
+  verification: theNewcomersWork,
 };

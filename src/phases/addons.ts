@@ -1,6 +1,8 @@
 import type { ManifestSpec } from '../components/component.ts';
+import { coredns } from '../components/coredns.ts';
 import { declarations, unwanted, type Declared } from '../components/declare.ts';
 import { kubeApiserver } from '../components/kube-apiserver.ts';
+import { metricsServer } from '../components/metrics-server.ts';
 import { controlPlanes, isControlPlane } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
@@ -40,6 +42,19 @@ export const addons: Phase<Context> = {
 /** The steps that apply what is in the cluster itself: what the user's own manifests may need. */
 export const addonSteps = (context: Context): StepId[] =>
   inCluster(context).flatMap(({ host, declaration }) => (declaration.manifests ?? []).map(({ name }) => addonStep(host, name)));
+
+/** The same context for a verb that leaves cluster services alone: without those that the cluster file has, and no apply has brought yet. */
+export function keepingAddons(context: Context): Context {
+  const { cluster } = context;
+  const applied = controlPlanes(cluster).flatMap((host) => [...appliedObjects(stateOf(context, host)).applied.keys()]);
+  // Every cluster has some: nobody has told.
+  if (applied.length === 0) return context;
+  const kept = {
+    coredns: applied.includes(coredns.name) && cluster.addons.coredns,
+    metricsServer: applied.includes(metricsServer.name) && cluster.addons.metricsServer,
+  };
+  return { ...context, cluster: { ...cluster, addons: { ...cluster.addons, ...kept } } };
+}
 
 type OnHost = Declared & { host: Host };
 

@@ -1,6 +1,7 @@
 import { gatherErrors, SlipwayError } from '../base/errors.ts';
 import { kubelet } from '../components/kubelet.ts';
 import type { Ended } from '../engine/phase.ts';
+import { keepingAddons } from '../phases/addons.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
 import { keepingVersions } from '../phases/context/versions.ts';
 import { ours } from '../phases/reset/ours.ts';
@@ -14,11 +15,15 @@ type Verification = (ended: Ended<Context>, open: OpenCluster) => Promise<void>;
 export const everythingWorks: Verification = async ({ context, steps }, open) =>
   verifyCluster(open, { context: withNewCertificates(context, open), quick: steps.length === 0 });
 
+/** The same with the cluster services that are there: a join brings none. */
+export const theNewcomersWork: Verification = async (ended, open) =>
+  everythingWorks({ ...ended, context: keepingAddons(ended.context) }, open);
+
 /** The same of a cluster without the hosts that have left it, in the versions that it has: a host may be taken out in the middle of an upgrade. */
 export const theRestWorks: Verification = async ({ context, steps }, open) => {
   const hosts = context.cluster.hosts.filter(({ name }) => !context.limit?.includes(name));
-  if (steps.length > 0)
-    await verifyCluster(open, { context: { ...keepingVersions(context), cluster: { ...context.cluster, hosts } }, quick: false });
+  const kept = keepingAddons(keepingVersions(context));
+  if (steps.length > 0) await verifyCluster(open, { context: { ...kept, cluster: { ...kept.cluster, hosts } }, quick: false });
 };
 
 /** Pods that try everything out would be more of a disturbance than most repairs; a node that was away is told by nothing less. */
@@ -27,7 +32,7 @@ export const whatWasMendedWorks: Verification = async ({ context, steps, readAga
     [unitStep({ name: host }, kubelet), registerStep({ name: host }), revivedStep({ name: host }, 'node')].includes(id),
   );
   const now = steps.length > 0 && !nodesConcerned ? await readAgain() : context;
-  await verifyCluster(open, { context: withNewCertificates(now, open), quick: !nodesConcerned });
+  await verifyCluster(open, { context: withNewCertificates(keepingAddons(now), open), quick: !nodesConcerned });
 };
 
 /** The hosts are asked once more. Throws RESET_INCOMPLETE. */
