@@ -2,7 +2,8 @@ import { age, size } from '../../base/words.ts';
 import { BACKUP_PROBE } from '../../components/backup.ts';
 import { isEtcdMember } from '../../components/topology.ts';
 import { placeOf, scheduledBackups } from '../../view/backups.ts';
-import { verdict, warning, type VerifyCheck } from './verify.ts';
+import { knownMembers } from '../../view/members.ts';
+import { list, verdict, warning, type VerifyCheck } from './verify.ts';
 
 /** Nothing is broken yet when it warns. */
 export const backup: VerifyCheck = {
@@ -14,6 +15,12 @@ export const backup: VerifyCheck = {
   run(context) {
     const { now } = context;
     const { last, failed, stopped } = scheduledBackups(context.cluster.hosts, { printed: context.seen, now });
+    // They take turns: one that was left out may have made the last one, also after another has failed.
+    const unasked = (knownMembers(context)?.members ?? []).flatMap(({ name }) => (context.leftOut.includes(name) ? [name] : []));
+    const timers =
+      stopped.length > 0 ? [warning(stopped, 'the timer of its backups does not run', { hint: 'slipway repair starts it' })] : [];
+    if (unasked.length > 0)
+      return verdict(timers, { message: `not known without ${list(unasked)}: slipway verify asks all members of etcd` });
     const before = last === undefined ? 'there is none' : `the last one is ${age(now - last.time)} old`;
     return verdict(
       [
@@ -24,7 +31,7 @@ export const backup: VerifyCheck = {
               }),
             ]
           : []),
-        ...(stopped.length > 0 ? [warning(stopped, 'the timer of its backups does not run', { hint: 'slipway repair starts it' })] : []),
+        ...timers,
       ],
       {
         message: last === undefined ? 'none was due yet' : `${age(now - last.time)} ago, ${size(last.bytes)}: ${placeOf(last)}`,

@@ -3,6 +3,7 @@ import { freePort } from '../../../src/checks/verify/host-port.ts';
 import { verifyChecks } from '../../../src/checks/verify/index.ts';
 import { verdict, failing, warning } from '../../../src/checks/verify/verify.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
+import { emptyState } from '../../../src/engine/state.ts';
 import { clusterOf, hosts } from '../preflight/hosts.ts';
 import { createAuthority } from '../../../src/pki/authorities.ts';
 import { ask, context, NOW, quick, trialOf, type Situation } from './situation.ts';
@@ -750,4 +751,14 @@ test('a request that is not in the audit log is a fault, unless the policy is th
   const cluster = clusterOf('  components: { kube-apiserver: { args: { audit-policy-file: /etc/policy.yaml } } }');
   expect(ask('audit-log', { printed }).ok).toBe('fail');
   expect(ask('audit-log', { printed, cluster }).ok).toBe('warn');
+});
+
+test('the last backup is not judged without a member of etcd that may have made it', () => {
+  const members = ['cp-1', 'cp-2'].map((name, i) => `member, ${i}a, started, ${name}, https://10.0.0.1${i}:2380, x, false`).join('\n');
+  const situation = { states: { 'cp-1': { ...emptyState, probes: { members } } }, printed: { 'cp-1': 'timer active\nfailure 1 long ago' } };
+  expect(ask('backup', { ...situation, leftOut: ['cp-2'] })).toMatchObject({
+    ok: 'pass',
+    message: expect.stringContaining('not known without cp-2'),
+  });
+  expect(ask('backup', { ...situation, leftOut: ['w-9'] }).ok).toBe('warn');
 });
