@@ -12,7 +12,7 @@ import { stop } from '../src/phases/reset/stop.ts';
 import { unlinkNetwork } from '../src/phases/reset/unlink-network.ts';
 import { refuseMistaken } from '../src/verbs/guards/changes.ts';
 import { refuseNamesOfOthers } from '../src/verbs/guards/impostors.ts';
-import { refuseUnknown, warnOfLiving } from '../src/verbs/guards/leaving.ts';
+import { refuseUnknown, warnOfLastBackup, warnOfLiving } from '../src/verbs/guards/leaving.ts';
 import { warnOfSkipped } from '../src/verbs/guards/left-out.ts';
 import { refuseLosingQuorum } from '../src/verbs/guards/quorum.ts';
 import type { OpenCluster } from '../src/verbs/open/cluster.ts';
@@ -21,7 +21,15 @@ import { theRestWorks } from '../src/verbs/verifications.ts';
 /** Takes hosts out of a running cluster, and gives them back as they were found. */
 export const remove = (removal: Removal): Playbook<Context, OpenCluster> => ({
   verb: 'remove',
-  checks: [refuseUnknown, refuseMistaken, refuseNamesOfOthers, warnOfSkipped, refuseLosingQuorum(removal), warnOfLiving(removal)],
+  checks: [
+    refuseUnknown,
+    refuseMistaken,
+    refuseNamesOfOthers,
+    warnOfSkipped,
+    refuseLosingQuorum(removal),
+    warnOfLiving(removal),
+    warnOfLastBackup,
+  ],
   phases: [
     drain(removal),
     leaveEndpoints,

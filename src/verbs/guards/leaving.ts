@@ -2,8 +2,10 @@ import { SlipwayError } from '../../base/errors.ts';
 import { list } from '../../base/words.ts';
 import { controlPlanes, isEtcdMember, isServer, leasesInEtcd } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
+import { LOCAL_BACKUPS } from '../../config/schema.ts';
 import { plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
 import { listedMembers, type Removal } from '../../phases/remove/removal.ts';
+import { backupsFrom } from '../../view/backups.ts';
 import { knownMembers, quorumOf } from '../../view/members.ts';
 import { registeredNodes, removedNodes } from '../../view/nodes.ts';
 import type { OpenCluster } from '../open/cluster.ts';
@@ -49,6 +51,19 @@ export const warnOfLiving =
         hint: 'be sure that it is off, or remove it without --dead',
       });
   };
+
+/** Backups stay on a host that is given back, where nobody looks for them. */
+export function warnOfLastBackup(context: Context, { emit }: Pick<OpenCluster, 'emit'>): void {
+  const { last } = backupsFrom(context);
+  const isOnlyThere = context.cluster.backup?.to.every((place) => place === LOCAL_BACKUPS);
+  if (!isOnlyThere || !last || !context.limit?.includes(last.host)) return;
+  emit({
+    code: 'warning',
+    host: last.host,
+    message: `the last scheduled backup is only there, and leaves the cluster with it: ${last.path}`,
+    hint: 'copy it from there, or make another one: slipway backup',
+  });
+}
 
 /**
  * Refuses what would lose etcd's quorum, and to take a member for dead that answers. `healthy`: names of the members that answer. Throws REMOVE_UNSAFE (refused).

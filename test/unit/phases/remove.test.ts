@@ -7,7 +7,7 @@ import type { Step } from '../../../src/engine/step.ts';
 import type { Host } from '../../../src/config/cluster.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { explainDrain } from '../../../src/phases/steps/drain.ts';
-import { refuseUnknown, warnOfLiving } from '../../../src/verbs/guards/leaving.ts';
+import { refuseUnknown, warnOfLastBackup, warnOfLiving } from '../../../src/verbs/guards/leaving.ts';
 import { MEMBERS_PROBE, refuseSplitEtcd } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { OURS_PROBE } from '../../../src/phases/reset/scripts.ts';
@@ -229,4 +229,22 @@ describe('a removal of which member and node are gone already', () => {
   test('deletes the pods of a dead host', () => {
     expect(scripts(true, 'kubernetes')).toMatch(/delete node w-2.*\n.*delete pods/);
   });
+});
+
+test('a host that has the only copy of the last backup is warned of', () => {
+  const warned = (leaving: string, to: string): unknown[] => {
+    const events: unknown[] = [];
+    const { backup } = contextOf(
+      `  backup: { to: [${to}], recipients: [age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj] }`,
+    ).cluster;
+    const context = telling(
+      running([leaving], ['control-plane', 'etcd']),
+      ['w-2', { name: 'backup' }],
+      () => 'success 9 9 /var/backups/slipway/a',
+    );
+    warnOfLastBackup({ ...context, cluster: { ...context.cluster, backup: backup! } }, { emit: (event) => void events.push(event) });
+    return events;
+  };
+  expect(warned('w-2', '/var/backups/slipway')).toMatchObject([{ code: 'warning', host: 'w-2' }]);
+  expect([warned('w-1', '/var/backups/slipway'), warned('w-2', '/var/backups/slipway, /mnt/backups')]).toEqual([[], []]);
 });
