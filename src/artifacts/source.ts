@@ -23,6 +23,8 @@ export interface WaitOptions {
 export interface Wanted {
   artefact: Artefact;
   locked?: LockedArtefact | undefined;
+  /** In the place of `locked` while the lock is written anew: what it had, and does not insist on. */
+  former?: LockedArtefact | undefined;
 }
 
 /** Files that a source has made, under names of the artefact; they are moved away by the receiver. */

@@ -64,8 +64,9 @@ export function autoSource({ release, go, obstacle, onWarning }: AutoOptions): S
       return orExplain(go.fetch(wanted, options), why);
     },
   };
-  return divided(async ({ locked }) => {
-    if (locked) return locked.source.startsWith('go:') ? explained : release;
+  return divided(async ({ locked, former }) => {
+    const known = locked ?? former;
+    if (known) return known.source.startsWith('go:') ? explained : release;
     return (await (answer ??= obstacle())) ? explained : release;
   });
 }

@@ -82,8 +82,13 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
     resolve: guarded(async (artefacts: readonly Artefact[], options: ResolveOptions = {}) => {
       const mode = options.lock ?? 'extend';
       const lock = mode === 'replace' ? emptyLock : await currentLock();
+      const former = mode === 'replace' ? await readableLock() : emptyLock;
       if (mode !== 'replace' && lockedOnly && lockPath) requireLocked(lock, artefacts, lockPath);
-      const wanted = artefacts.map((artefact): Wanted => ({ artefact, locked: lockedIn(lock, artefact) }));
+      const wanted = artefacts.map((artefact): Wanted => ({
+        artefact,
+        locked: lockedIn(lock, artefact),
+        former: lockedIn(former, artefact),
+      }));
 
       const found = await lookFor(wanted);
       const missing = wanted.filter(({ artefact }) => !found.has(artefact));
@@ -94,7 +99,7 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
         checkAgainstLock(lock, result, lockPath);
         const added = result.filter((entry) => !lockedIn(lock, entry));
         // Another cluster file beside this one may want other versions.
-        if (mode === 'replace') await writeLock(lockPath, mergeLock(await readLock(lockPath).catch(() => emptyLock), result));
+        if (mode === 'replace') await writeLock(lockPath, mergeLock(await readableLock(), result));
         else if (mode === 'extend' && added.length > 0) await writeLock(lockPath, mergeLock(await readLock(lockPath), added));
       }
       return result.map((entry) => lockedIn(lock, entry) ?? entry);
@@ -115,6 +120,10 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
 
   async function currentLock(): Promise<Lock> {
     return lockPath ? readLock(lockPath) : emptyLock;
+  }
+
+  function readableLock(): Promise<Lock> {
+    return currentLock().catch(() => emptyLock);
   }
 
   /** Those whose files are all there: as locked, else as the source would make them. */

@@ -517,4 +517,10 @@ describe('the automatic source', () => {
     const [built] = await at(false, lockPath).resolve([tool]);
     expect(await at(true, lockPath).resolve([tool])).toEqual([built]);
   });
+
+  test.each([true, false])('does so too when the lock is written anew (made from releases: %s)', async (reachable) => {
+    const lockPath = join(directory, 'cluster.lock');
+    const before = await at(reachable, lockPath).resolve([tool]);
+    expect(await at(!reachable, lockPath).resolve([tool], { lock: 'replace' })).toEqual(before);
+  });
 });
