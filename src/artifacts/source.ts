@@ -48,6 +48,8 @@ export interface Identity {
   source: string;
   /** Digest of how the bytes are made from that source; cached files of another recipe are not used. */
   recipe: string;
+  /** Whether only the site's own word decides on the bytes, so that it may give others the next time. */
+  unpinned?: boolean | undefined;
 }
 
 /** Where bytes come from. */

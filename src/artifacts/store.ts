@@ -5,6 +5,7 @@ import pLimit from 'p-limit';
 import { isAbort, SlipwayError, bug, isSlipwayError } from '../base/errors.ts';
 import { findArchive, makeArchive } from './archive.ts';
 import { closeToOthers, makeCache, openCache, sweep } from './cache.ts';
+import { contentDigest } from './digest.ts';
 import { cacheError } from './files.ts';
 import { checkAgainstLock, emptyLock, lockedIn, mergeLock, readLock, requireLocked, writeLock } from './lock-file.ts';
 import { withMutex } from './mutex.ts';
@@ -23,8 +24,8 @@ export interface StoreOptions {
 
 export interface ResolveOptions extends WaitOptions {
   /**
-   * `extend` (default): what the lock does not know yet is added to it, or an error where only what is locked may be fetched. `replace`: the
-   * lock is written anew with exactly these artefacts, whatever it said before. `leave`: as `extend`, and the lock is not written.
+   * `extend` (default): what the lock does not know yet is added to it, or an error where only what is locked may be fetched. `replace`: what
+   * the lock says of these artefacts is written anew, whatever it said before. `leave`: as `extend`, and the lock is not written.
    */
   lock?: 'extend' | 'replace' | 'leave' | undefined;
 }
@@ -92,7 +93,11 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
 
       const found = await lookFor(wanted);
       const missing = wanted.filter(({ artefact }) => !found.has(artefact));
-      if (missing.length > 0) await fetch(missing, found, options);
+      if (missing.length > 0)
+        await fetch(missing, found, options).catch(async (error: unknown) => {
+          if (isSlipwayError(error) && error.code === 'ARTIFACT_SOURCE_UNREACHABLE') await refuseLastAnswers(missing, lock);
+          throw error;
+        });
 
       const result = artefacts.map((artefact) => found.get(artefact)!);
       if (lockPath) {
@@ -139,8 +144,24 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
   }
 
   async function inCache(wanted: Wanted): Promise<LockedArtefact | undefined> {
-    const entry = await cache.lookUp(wanted.artefact, await source.identify(wanted));
-    return entry && hasFiles(entry, wanted.artefact) && (await isComplete(entry)) ? entry : undefined;
+    const identity = await source.identify(wanted);
+    const entry = await cache.lookUp(wanted.artefact, identity);
+    // A site may have been mended since. Whatever else contradicts the lock would only come out the same again, a build after twenty minutes.
+    if (!entry || (identity.unpinned && contradicts(entry, wanted))) return undefined;
+    return hasFiles(entry, wanted.artefact) && (await isComplete(entry)) ? entry : undefined;
+  }
+
+  /** Where the source cannot be asked again, its last answer counts. Throws ARTIFACT_LOCK_MISMATCH. */
+  async function refuseLastAnswers(missing: readonly Wanted[], lock: Lock): Promise<void> {
+    const lastAnswer = async (order: Wanted): Promise<LockedArtefact | undefined> =>
+      cache.lookUp(order.artefact, await source.identify(order));
+    const answers = await Promise.all(missing.map((order) => lastAnswer(order).catch(ignoreMissingTool)));
+    if (lockPath)
+      checkAgainstLock(
+        lock,
+        answers.flatMap((answer) => answer ?? []),
+        lockPath,
+      );
   }
 
   async function isComplete(locked: LockedArtefact): Promise<boolean> {
@@ -238,6 +259,11 @@ const excused: readonly string[] = [
 function ignoreMissingTool(error: unknown): undefined {
   if (isSlipwayError(error) && excused.includes(error.code)) return undefined;
   throw error;
+}
+
+function contradicts({ files }: LockedArtefact, { locked, former }: Wanted): boolean {
+  const known = locked ?? former;
+  return known !== undefined && contentDigest(known.files) !== contentDigest(files);
 }
 
 function hasFiles(locked: LockedArtefact, { files }: Artefact): boolean {

@@ -59,6 +59,7 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
     identify: async ({ artefact }) => ({
       source: sourceOf(artefact),
       recipe: signatureOf(publishedAt(artefact)) ? `${FORMAT}, signed` : FORMAT,
+      unpinned: digests[digestKey(artefact)] === undefined,
     }),
     async fetch(wanted, options) {
       const clock = progressClock(options, sourceOf);

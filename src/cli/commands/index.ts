@@ -496,7 +496,7 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'artifacts lock',
-    summary: 'write cluster.lock anew from what the source gives now; asks no host',
+    summary: 'note in cluster.lock what the source gives, or gave to the cache; asks no host',
     cluster: true,
     documents: ['ArtifactLock'],
     options: arch,

@@ -251,6 +251,31 @@ describe('what only the lock has a digest of', () => {
     await withLock('second').resolve([flanneld], { lock: 'replace' });
   });
 
+  describe('and a mirror has altered once, with its checksum,', () => {
+    const etcd = named('etcd');
+    const mismatch = { code: 'ARTIFACT_LOCK_MISMATCH' };
+    let locked: unknown;
+    beforeEach(async () => {
+      await publish('etcd');
+      const right = new Map(server.files);
+      locked = await withLock('first').resolve([etcd]);
+      await publish('etcd');
+      await expect(withLock('second').resolve([etcd])).rejects.toMatchObject(mismatch);
+      server.files = right;
+    });
+
+    test.each(['extend', 'replace'] as const)('is asked for again (%s)', async (lock) => {
+      expect(await withLock('second').compare([etcd])).toEqual([etcd]);
+      expect(await withLock('second').resolve([etcd], { lock })).toEqual(locked);
+    });
+
+    test('is still refused, and not locked, while the mirror cannot be asked', async () => {
+      server.intercept = (_, response) => Boolean(response.writeHead(503).end());
+      await expect(withLock('second').resolve([etcd])).rejects.toMatchObject(mismatch);
+      await expect(withLock('second').resolve([etcd], { lock: 'replace' })).rejects.toMatchObject({ code: 'ARTIFACT_SOURCE_UNREACHABLE' });
+    });
+  });
+
   test('is the way around the limit that GitHub sets to questions', async () => {
     const headers = { 'x-ratelimit-remaining': '0', 'x-ratelimit-reset': Date.UTC(2026, 10, 21, 12, 30) / 1000 };
     server.intercept = (_, response) => Boolean(response.writeHead(403, headers).end());

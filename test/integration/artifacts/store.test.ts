@@ -224,6 +224,8 @@ describe('the lock', () => {
     const after = await resolveTool({ lock: 'replace' });
     expect(after.files['toolctl']).toBe(sha256Of('another'));
     expect(await resolveTool()).toEqual(after);
+    // What would come out the same, such as a build, is not made again for any of this.
+    expect(source.fetches).toBe(2);
   });
 
   test('is compared with the cache without a fetch, and says what only a fetch can compare', async () => {
