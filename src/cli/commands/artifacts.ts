@@ -75,9 +75,10 @@ export const fetch: Handler = async ({ options: given }, io) => {
 
 export const lock: Handler = async ({ options: given }, io) => {
   const needed = await neededBy(given, io);
-  const locked = await bring(needed, { io, lock: 'replace' });
-  const changes = differences(needed.lock.artifacts, locked);
+  const changes = differences(needed.lock, await bring(needed, { io, lock: 'replace' }));
   const { options, lockPath } = needed;
+  // Other versions and processors stay in it.
+  const { artifacts: locked } = await readLock(lockPath);
   io.stdout.write(
     formatted(options.output, {
       data: { apiVersion: 'slipway.dev/v1', kind: 'ArtifactLock', path: lockPath, artifacts: locked, changes },
@@ -194,17 +195,13 @@ function print(rows: readonly Row[], { needed: { cluster, options }, io }: { nee
 }
 
 interface Change extends Pick<LockedArtefact, 'name' | 'version' | 'arch'> {
-  change: 'added' | 'changed' | 'removed';
+  change: 'added' | 'changed';
 }
 
-function differences(before: readonly LockedArtefact[], after: readonly LockedArtefact[]): Change[] {
-  const entry = ({ name, version, arch }: LockedArtefact, change: Change['change']): Change => ({ change, name, version, arch });
-  return [
-    ...after.flatMap((now) => {
-      const was = lockedIn({ version: 1, artifacts: before }, now);
-      if (!was) return [entry(now, 'added')];
-      return contentDigest(was.files) === contentDigest(now.files) ? [] : [entry(now, 'changed')];
-    }),
-    ...before.filter((was) => !lockedIn({ version: 1, artifacts: after }, was)).map((was) => entry(was, 'removed')),
-  ];
+function differences(before: Lock, after: readonly LockedArtefact[]): Change[] {
+  return after.flatMap((now): Change[] => {
+    const { name, version, arch } = now;
+    const was = lockedIn(before, now);
+    return was && contentDigest(was.files) === contentDigest(now.files) ? [] : [{ change: was ? 'changed' : 'added', name, version, arch }];
+  });
 }

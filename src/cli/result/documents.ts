@@ -276,9 +276,9 @@ export const documents = {
   ArtifactLock: kind('ArtifactLock', {
     path: text,
     artifacts: many(locked),
-    changes: many(
-      z.strictObject({ change: z.enum(['added', 'changed', 'removed']), name: text, version: text, arch: artefact.arch }),
-    ).describe('Against the lock file before.'),
+    changes: many(z.strictObject({ change: z.enum(['added', 'changed']), name: text, version: text, arch: artefact.arch })).describe(
+      'Against the lock file before.',
+    ),
   }).describe('slipway artifacts lock: what cluster.lock has now.'),
 
   Bundle: kind('Bundle', {

@@ -146,6 +146,14 @@ describe('slipway artifacts', () => {
     expect((await slipway('artifacts', 'lock', '-f', file)).out).toBe(`${path} has ${NEEDED} artefacts; nothing changed.\n`);
   });
 
+  test('leaves other versions in the lock, and does not say otherwise', async () => {
+    const path = join(directory, 'cluster.lock');
+    const other = createStore({ cacheDirectory: join(directory, 'office'), source: textSource({}), lockPath: path });
+    await other.resolve([{ name: 'kubelet', version: '1.35.0', arch: 'amd64', files: ['kubelet'] }]);
+    await lockAll();
+    expect((await lockAll()).out).toBe(`${path} has ${NEEDED + 1} artefacts; nothing changed.\n`);
+  });
+
   test('knows two processors', async () => {
     expect(await slipway('artifacts', 'list', '-f', file, '--arch', 'riscv64')).toMatchObject({
       code: 3,
