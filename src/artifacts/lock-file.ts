@@ -1,15 +1,23 @@
 import { readFile } from 'node:fs/promises';
 import { LineCounter, parseDocument, stringify } from 'yaml';
-import { SlipwayError, SlipwayErrors } from '../base/errors.ts';
+import { SlipwayError, SlipwayErrors, messageOf } from '../base/errors.ts';
 import { unlessMissing, writeFileDurably } from './files.ts';
 import { lockSchema } from './schema.ts';
 import type { Artefact, Lock, LockedArtefact } from './types.ts';
 
 export const emptyLock: Lock = { version: 1, artifacts: [] };
 
-/** The lock, or an empty one when there is no such file. Throws ARTIFACT_LOCK_INVALID (usage) with the line. */
+/** The lock, or an empty one when there is no such file. Throws ARTIFACT_LOCK_INVALID (usage), with the line if it can be read. */
 export async function readLock(path: string): Promise<Lock> {
-  const text = await unlessMissing(readFile(path, 'utf8'));
+  const text = await unlessMissing(readFile(path, 'utf8')).catch((cause: unknown) => {
+    throw new SlipwayError(`${path} cannot be read: ${messageOf(cause)}`, {
+      code: 'ARTIFACT_LOCK_INVALID',
+      category: 'usage',
+      where: { file: path },
+      hint: 'Give yourself the right to read it, or restore it from version control.',
+      cause,
+    });
+  });
   return text === undefined ? emptyLock : parseLock(text, path);
 }
 
@@ -50,12 +58,22 @@ export function formatLock({ artifacts }: Lock): string {
   return stringify({ version: 1, artifacts: plain }, { lineWidth: 0 });
 }
 
-/** Writes only when something changes; returns whether it did. */
+/** Writes only when something changes; returns whether it did. Throws ARTIFACT_LOCK_UNWRITABLE (failed). */
 export async function writeLock(path: string, lock: Lock): Promise<boolean> {
   const text = formatLock(lock);
-  if ((await unlessMissing(readFile(path, 'utf8'))) === text) return false;
-  await writeFileDurably(path, text);
-  return true;
+  try {
+    if ((await unlessMissing(readFile(path, 'utf8'))) === text) return false;
+    await writeFileDurably(path, text);
+    return true;
+  } catch (cause) {
+    throw new SlipwayError(`${path} cannot be written: ${messageOf(cause)}`, {
+      code: 'ARTIFACT_LOCK_UNWRITABLE',
+      category: 'failed',
+      where: { file: path },
+      hint: 'Make room or give yourself the right to write there, and run the same command again: what was fetched is kept.',
+      cause,
+    });
+  }
 }
 
 export function lockedIn(lock: Lock, { name, version, arch }: Omit<Artefact, 'files'>): LockedArtefact | undefined {

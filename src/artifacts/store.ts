@@ -42,7 +42,7 @@ export interface Store {
   compare(artefacts: readonly Artefact[]): Promise<Artefact[]>;
   /**
    * Brings every artefact into the cache, verified, and returns what it consists of, in the same order. Throws ARTIFACT_LOCK_MISMATCH,
-   * ARTIFACT_LOCK_INVALID, ARTIFACT_NOT_LOCKED, ARTIFACT_CACHE_UNUSABLE, ABORTED, and what the source throws.
+   * ARTIFACT_LOCK_INVALID, ARTIFACT_LOCK_UNWRITABLE, ARTIFACT_NOT_LOCKED, ARTIFACT_CACHE_UNUSABLE, ABORTED, and what the source throws.
    */
   resolve(artefacts: readonly Artefact[], options?: ResolveOptions): Promise<LockedArtefact[]>;
   /** Where a file of a resolved artefact is on this machine; read-only and executable. */

@@ -241,6 +241,15 @@ describe('the lock', () => {
     expect(source.fetches).toBe(1);
   });
 
+  test('is named itself, and not the cache, when it cannot be read or written', async () => {
+    await writeFile(join(directory, 'file'), '');
+    const path = join(directory, 'file', 'cluster.lock');
+    const blocked = createStore({ cacheDirectory: join(directory, 'cache'), source, lockPath: path });
+    const where = { file: path };
+    await expect(blocked.resolve([tool])).rejects.toMatchObject({ code: 'ARTIFACT_LOCK_INVALID', where });
+    await expect(blocked.resolve([tool], { lock: 'replace' })).rejects.toMatchObject({ code: 'ARTIFACT_LOCK_UNWRITABLE', where });
+  });
+
   test('can be all that vouches for a source: then what it does not know is refused before anything is fetched', async () => {
     const strict = createStore({ cacheDirectory: join(directory, 'cache'), source, lockPath: lockPath(), lockedOnly: true });
     await expect(strict.resolve([tool])).rejects.toMatchObject({
