@@ -3,6 +3,7 @@ import type { Duplex, Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NodeSSH } from 'node-ssh';
 import { messageOf, type SlipwayError } from '../base/errors.ts';
+import { patienceWithAddresses } from '../base/patience.ts';
 import { onAbort } from './abort.ts';
 import { usualAlgorithms } from './algorithms.ts';
 import type { Asker } from './asker.ts';
@@ -167,7 +168,13 @@ function where(target: Target): string {
 
 function tcpSocket(target: Target): Socket {
   // Without noDelay every small command waits about 40 ms for the other side's delayed acknowledgement.
-  return connectTcp({ host: target.address, port: target.port, noDelay: true, keepAlive: true });
+  return connectTcp({
+    host: target.address,
+    port: target.port,
+    noDelay: true,
+    keepAlive: true,
+    ...patienceWithAddresses(target.connectTimeoutMs),
+  });
 }
 
 function connected(target: Target, socket: Socket): Promise<void> {

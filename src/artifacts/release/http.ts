@@ -3,6 +3,7 @@ import https from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { isAbort, SlipwayError, isSlipwayError, messageOf } from '../../base/errors.ts';
+import { patienceWithAddresses } from '../../base/patience.ts';
 import { codeOf, isDiskError } from '../files.ts';
 import { proxyFor } from './proxy.ts';
 
@@ -123,7 +124,7 @@ async function send(url: URL, { headers, signal, environment = process.env, idle
     // Without an agent Node.js takes 80 for the usual port, and says so in the Host header.
     const connection = tunnelled ? { createConnection: await tunnel(url, proxy, { signal, idleMs }), defaultPort: 443 } : {};
     return await new Promise<Reply>((resolve, reject) => {
-      const common = { headers, ...(signal ? { signal } : {}) };
+      const common = { headers, ...limits(idleMs, signal) };
       const request =
         proxy && !tunnelled
           ? clientFor(proxy).get({
@@ -155,7 +156,7 @@ async function tunnel(
       method: 'CONNECT',
       path: authority,
       headers: { host: authority, ...authorization(proxy) },
-      ...(signal ? { signal } : {}),
+      ...limits(idleMs, signal),
     });
     request.on('connect', ({ statusCode }, socket) => {
       if (statusCode === 200) return resolve(socket);
@@ -172,6 +173,11 @@ async function tunnel(
   });
   const { ca } = https.globalAgent.options;
   return () => connectTls({ socket, ...address(url), ALPNProtocols: ['http/1.1'], ...(ca ? { ca } : {}) });
+}
+
+/** `setTimeout` of a request counts once it is connected; until then it would be the 5 s of Node.js's agent. */
+function limits(idleMs: number, signal: AbortSignal | undefined): http.RequestOptions {
+  return { timeout: idleMs, ...patienceWithAddresses(idleMs), ...(signal ? { signal } : {}) };
 }
 
 const clientFor = ({ protocol }: URL): typeof http | typeof https => (protocol === 'https:' ? https : http);
