@@ -31,10 +31,13 @@ const REDIRECTS = 10;
  * ARTIFACT_SOURCE_UNREACHABLE (unreachable), ENVIRONMENT_INVALID (usage) or ABORTED (aborted).
  */
 export async function get(address: string, options: RequestOptions = {}): Promise<Reply> {
-  let url = new URL(address);
+  const first = new URL(address);
+  let url = first;
   let headers: Record<string, string> = { 'user-agent': 'slipway', ...options.headers };
   for (let hop = 0; hop <= REDIRECTS; hop++) {
-    const reply = await send(url, { ...options, headers });
+    const reply = await send(url, { ...options, headers }).catch((error: unknown) => {
+      throw url.host === first.host ? error : afterRedirect(error, first, url);
+    });
     const { location } = reply.headers;
     if (![301, 302, 303, 307, 308].includes(reply.status) || !location) return reply;
     reply.body.resume();
@@ -46,6 +49,19 @@ export async function get(address: string, options: RequestOptions = {}): Promis
     url = next;
   }
   throw unreachable(url, 'it redirects too often');
+}
+
+/** Whoever named a mirror does not expect to hear of another site. */
+function afterRedirect(error: unknown, from: URL, to: URL): unknown {
+  if (!isSlipwayError(error) || error.code !== 'ARTIFACT_SOURCE_UNREACHABLE') return error;
+  const { message, code, category, hint, evidence, cause } = error;
+  return new SlipwayError(`${from.host} redirects to ${to.host}, and ${message}`, {
+    code,
+    category,
+    hint: `If ${from.host} is a mirror, have it follow redirects itself. ${hint}`,
+    evidence,
+    cause,
+  });
 }
 
 /** The body as text; `limit` bytes at most, because what is read this way is small. Throws as `get`, and ARTIFACT_NOT_FOUND (failed) for another status than 200. */

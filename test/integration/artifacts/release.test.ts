@@ -188,6 +188,15 @@ describe('releases', () => {
     expect(inspect(error, { depth: 9 })).not.toContain('hunter2');
   });
 
+  test('of a mirror that hands a redirect on say how they came to the other site', async () => {
+    server.intercept = (_, response) => Boolean(response.writeHead(302, { location: 'http://127.0.0.1:1/asset' }).end());
+    await expect(storeOf().resolve([kubelet])).rejects.toMatchObject({
+      code: 'ARTIFACT_SOURCE_UNREACHABLE',
+      message: expect.stringContaining(`${new URL(server.url).host} redirects to 127.0.0.1:1, and 127.0.0.1:1 cannot be used`),
+      hint: expect.stringContaining('follow redirects itself'),
+    });
+  });
+
   test('stop together when one of them fails, and the error is that one’s', async () => {
     await publish('kubectl');
     await expect(storeOf().resolve([named('kubectl'), kubelet])).rejects.toMatchObject({ code: 'ARTIFACT_NOT_FOUND' });
