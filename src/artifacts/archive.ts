@@ -123,14 +123,14 @@ async function zstd(
     throw written.reason;
   const error: unknown = compressed.status === 'rejected' ? compressed.reason : (written as PromiseRejectedResult).reason;
   if (codeOf(error) !== 'ENOENT') throw error;
-  throw zstdMissing();
+  throw programMissing('zstd');
 }
 
-export function zstdMissing(): SlipwayError {
-  return new SlipwayError('The program zstd is not installed on this machine', {
+export function programMissing(name: 'tar' | 'zstd'): SlipwayError {
+  return new SlipwayError(`The program ${name} is not installed on this machine`, {
     code: 'ARTIFACT_TOOL_MISSING',
     category: 'failed',
-    hint: 'Install zstd (the package has the same name everywhere).',
+    hint: `Install ${name} (the package has the same name everywhere).`,
   });
 }
 

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { SlipwayError, messageOf } from '../base/errors.ts';
-import { zstdMissing } from './archive.ts';
 import { bundleBytes, bundleInvalid, checkEveryByte, memberRange, readContents, type Contents, type ReadOptions } from './bundle-file.ts';
 import { isRead, makeCache, rememberRead } from './cache.ts';
 import { contentDigest } from './digest.ts';
@@ -15,7 +14,7 @@ import { progressClock } from './progress.ts';
 import type { FetchOptions, Source } from './source.ts';
 import type { Store } from './store.ts';
 import { bytesOfFile } from './tar.ts';
-import { unpack as unpackTar } from './unpack.ts';
+import { isOurFault, unpack as unpackTar } from './unpack.ts';
 import type { Artefact, LockedArtefact } from './types.ts';
 
 export type { Contents } from './bundle-file.ts';
@@ -155,7 +154,7 @@ async function unpack(
     files = await unpackTar(archive(), { compression: 'zstd', directory: place, members, signal });
   } catch (error) {
     signal?.throwIfAborted();
-    throw codeOf(error) === 'ENOENT' ? zstdMissing() : bundleInvalid(path, `${name}: ${messageOf(error)}`);
+    throw isOurFault(error) ? error : bundleInvalid(path, `${name}: ${messageOf(error)}`);
   }
   const got = hash.digest('hex');
   if (got !== sha256) throw bundleInvalid(path, `${name}: expected sha256 ${sha256}, got ${got}`);

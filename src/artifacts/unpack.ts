@@ -3,8 +3,10 @@ import { join } from 'node:path';
 import { Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
-import { execa } from 'execa';
-import { codeOf, unlessMissing } from './files.ts';
+import { ExecaError, execa } from 'execa';
+import { isSlipwayError } from '../base/errors.ts';
+import { programMissing } from './archive.ts';
+import { codeOf, isDiskError, unlessMissing } from './files.ts';
 import type { Archive } from './types.ts';
 
 /** What no artefact comes near: the largest has 200 MB. Whoever sends more wants to fill the disk. */
@@ -23,12 +25,12 @@ export interface UnpackRequest {
 
 /**
  * Unpacks a tar that somebody else made, and returns where its members are: plain files that lie where they seem to, and no larger than the limit.
- * Rejects with what is wrong in a few words; ENOENT means that the program for its compression is missing.
+ * Rejects with what is wrong in a few words, or with what `isOurFault`.
  */
 export async function unpack(archive: AsyncIterable<Uint8Array>, request: UnpackRequest): Promise<Record<string, string>> {
   const { compression, directory, members, signal, limit = SIZE_LIMIT } = request;
   const cancel = signal ? { cancelSignal: signal } : {};
-  const tar = execa('tar', ['-xf', '-', '-C', directory, '--no-same-owner'], cancel);
+  const tar = execa('tar', ['-xf', '-', '-C', directory, '--no-same-owner'], { env: { LC_ALL: 'C' }, ...cancel });
   const work: Promise<unknown>[] = [];
   if (compression === 'gzip') work.push(pipeline(archive, createGunzip(), limited(limit), tar.stdin));
   else {
@@ -37,8 +39,10 @@ export async function unpack(archive: AsyncIterable<Uint8Array>, request: Unpack
   }
   // All of them: whoever removes the directory after a failure must not meet a program that still writes there.
   const results = await Promise.allSettled([...work, tar]);
-  const failure = results.find((result) => result.status === 'rejected' && !isHangUp(result.reason));
-  if (failure?.status === 'rejected') throw failure.reason;
+  const failures = results.flatMap((result) =>
+    result.status === 'rejected' && !isHangUp(result.reason) ? [explained(result.reason)] : [],
+  );
+  if (failures.length > 0) throw failures.find(isOurFault) ?? failures[0];
 
   const root = await realpath(directory);
   const files: Record<string, string> = {};
@@ -52,6 +56,22 @@ export async function unpack(archive: AsyncIterable<Uint8Array>, request: Unpack
     files[name] = path;
   }
   return files;
+}
+
+/** Whether `unpack` failed for this machine's disk or a program that it lacks (ARTIFACT_TOOL_MISSING), and not for the archive. */
+export function isOurFault(error: unknown): boolean {
+  return isDiskError(error) || isSlipwayError(error);
+}
+
+/** tar tells of a full disk in words alone; GNU's, when a part still fitted, in words of its own. */
+const NO_ROOM = /^.*(No space left on device|Dis[kc] quota exceeded|Wrote only \d+ of \d+ bytes)$/im;
+const NO_ROOM_ERRNO = 'ENOSPC';
+
+function explained(error: unknown): unknown {
+  if (!(error instanceof ExecaError)) return error;
+  if (error.code === 'ENOENT') return programMissing(error.command.startsWith('tar') ? 'tar' : 'zstd');
+  const [said] = NO_ROOM.exec(String(error.stderr)) ?? [];
+  return said === undefined ? error : Object.assign(new Error(said, { cause: error }), { code: NO_ROOM_ERRNO });
 }
 
 /** Whether somebody only stopped because the next in the row did; that one says why. */

@@ -6,11 +6,11 @@ import { pipeline } from 'node:stream/promises';
 import pLimit from 'p-limit';
 import { SlipwayError, messageOf } from '../../base/errors.ts';
 import { hidePassword } from '../../base/secrets.ts';
-import { isDiskError, writeStream } from '../files.ts';
+import { writeStream } from '../files.ts';
 import { progressClock } from '../progress.ts';
 import type { FetchOptions, Source, Wanted } from '../source.ts';
 import type { Artefact } from '../types.ts';
-import { unpack } from '../unpack.ts';
+import { isOurFault, unpack } from '../unpack.ts';
 import { digestKey, digests as ofCatalogue } from './digests.ts';
 import { download, type DownloadRequest } from './download.ts';
 import { onMirror, publishedAt, type Download, type Pull } from './layout.ts';
@@ -141,7 +141,7 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
       return await unpack(createReadStream(path), { compression: 'gzip', directory: unpacked, members: place.members, signal });
     } catch (error) {
       signal?.throwIfAborted();
-      throw isDiskError(error) ? error : unusable(place.url, messageOf(error));
+      throw isOurFault(error) ? error : unusable(place.url, messageOf(error));
     }
   }
 }

@@ -1,4 +1,4 @@
-import { readFile, stat, truncate, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
@@ -30,7 +30,18 @@ afterEach(() => remove());
 const elsewhere = (): Store =>
   createStore({ cacheDirectory: join(directory, 'elsewhere'), source: sourceFor({ source: { bundle }, overrides: {} }) });
 
+/** Runs `body` while the cache of `elsewhere` is a disk of its own. */
+async function onDisk(options: string, body: (disk: string) => Promise<void>): Promise<void> {
+  const disk = join(directory, 'elsewhere');
+  await mkdir(disk);
+  await execa('mount', ['-t', 'tmpfs', '-o', options, 'slipway-test', disk]);
+  await body(disk).finally(() => execa('umount', [disk]));
+}
+
 describe('a bundle', () => {
+  test('is not blamed for a disk that is full', () =>
+    onDisk('size=100k,mode=700', () => expect(elsewhere().resolve([tool])).rejects.toMatchObject({ code: 'ARTIFACT_CACHE_UNUSABLE' })));
+
   test('carries artefacts to a machine that has nothing else', async () => {
     expect((await readContents(bundle)).artifacts).toHaveLength(2);
     const there = elsewhere();

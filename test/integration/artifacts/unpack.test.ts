@@ -78,13 +78,16 @@ describe('an archive that somebody else made', () => {
       await expect(unpack(createReadStream(noise), { compression, directory: join(directory, 'there'), members: {} })).rejects.toThrow();
   });
 
-  test('asks for the program that it needs', async () => {
+  test.each([
+    ['zstd', 'tar'],
+    ['tar', 'zstd'],
+  ])('asks for %s where there is only %s', async (missing, there) => {
     await mkdir(inContent('bin'));
     await unpacked('zstd').catch(() => undefined);
     const path = process.env['PATH'];
     const programs = join(directory, 'programs');
     await mkdir(programs);
-    await symlink('/usr/bin/tar', join(programs, 'tar'));
+    await symlink(`/usr/bin/${there}`, join(programs, there));
     process.env['PATH'] = programs;
     try {
       const again = unpack(createReadStream(join(directory, 'archive')), {
@@ -92,7 +95,7 @@ describe('an archive that somebody else made', () => {
         directory: join(directory, 'there'),
         members: {},
       });
-      await expect(again).rejects.toMatchObject({ code: 'ENOENT' });
+      await expect(again).rejects.toMatchObject({ code: 'ARTIFACT_TOOL_MISSING', message: expect.stringContaining(missing) });
     } finally {
       process.env['PATH'] = path;
     }
