@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
-import { sha256OfFile, syncDirectory, syncFile, unlessMissing, writeFileDurably } from './files.ts';
+import { codeOf, isDiskError, sha256OfFile, syncDirectory, syncFile, unlessMissing, writeFileDurably } from './files.ts';
 import type { Identity } from './source.ts';
 import { lockedArtefactSchema } from './schema.ts';
 import { parseJson } from '../base/json.ts';
@@ -111,7 +111,11 @@ export async function closeToOthers(directory: string): Promise<void> {
       where: { file: directory },
       hint: 'Remove it: what is needed is fetched anew. Or point XDG_CACHE_HOME at a directory of your own.',
     });
-  if (ours && (entry.mode & 0o077) !== 0) await chmod(directory, 0o700);
+  if (ours && (entry.mode & 0o077) !== 0)
+    await chmod(directory, 0o700).catch((error: unknown) => {
+      // On a read-only mount it is enough that others could not write there.
+      if (codeOf(error) !== 'EROFS' || (entry.mode & 0o020) !== 0) throw error;
+    });
 }
 
 /** The same, for who is about to write there. */
@@ -144,20 +148,25 @@ export async function isRead(path: string, record: string): Promise<boolean> {
   return now !== undefined && before !== undefined && same(before, now);
 }
 
+/** It only saves reading the file again, so a cache that is full or read-only does without. */
 export async function rememberRead(path: string, record: string): Promise<void> {
-  await mkdir(dirname(record), { recursive: true });
+  const seen = await seenNow(path);
+  if (!seen) return;
   const temporary = `${record}.${randomUUID()}`;
-  await writeFile(temporary, JSON.stringify(await seenNow(path)));
-  await rename(temporary, record);
+  try {
+    await mkdir(dirname(record), { recursive: true });
+    await writeFile(temporary, JSON.stringify(seen));
+    await rename(temporary, record);
+  } catch (error) {
+    // Of a directory that cannot be made, Node.js may say that it is missing.
+    if (!isDiskError(error) && codeOf(error) !== 'ENOENT') throw error;
+    await rm(temporary, { force: true }).catch(() => undefined);
+  }
 }
 
 /** Remembers that the bytes of a file are what its name or its description says. */
 export async function remember(path: string): Promise<void> {
-  const seen = await seenNow(path);
-  if (!seen) return;
-  const temporary = `${path}.${randomUUID()}`;
-  await writeFile(temporary, JSON.stringify(seen));
-  await rename(temporary, recordPath(path));
+  await rememberRead(path, recordPath(path));
 }
 
 export async function removeFile(path: string): Promise<void> {

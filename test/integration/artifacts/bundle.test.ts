@@ -39,6 +39,15 @@ async function onDisk(options: string, body: (disk: string) => Promise<void>): P
 }
 
 describe('a bundle', () => {
+  test('and what the cache has of it are used from a read-only copy of that cache', () =>
+    onDisk('mode=755', async (disk) => {
+      await execa('cp', ['-r', `${join(directory, 'cache')}/.`, disk]);
+      await execa('mount', ['-o', 'remount,ro', disk]);
+      await verifyOnce(bundle, { cacheDirectory: disk });
+      expect(await elsewhere().here(tool)).toEqual(locked[0]);
+      expect(await elsewhere().archive(locked[0]!, 'zstd')).toMatchObject({ path: expect.stringContaining(disk) });
+    }));
+
   test('is not blamed for a disk that is full', () =>
     onDisk('size=100k,mode=700', () => expect(elsewhere().resolve([tool])).rejects.toMatchObject({ code: 'ARTIFACT_CACHE_UNUSABLE' })));
 
