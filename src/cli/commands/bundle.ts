@@ -147,6 +147,7 @@ async function systemsOf(cluster: Cluster, { options, io, signal }: Asking): Pro
     `Asking ${cluster.hosts.length} hosts for their systems and processors (or name them: --system debian-12 --arch amd64)\n`,
   );
   const found = await askSystems(cluster, { input: options['input'] !== false, io, signal });
+  refuseUnknown(archs ?? [], found);
   const pairs = new Map<string, HostSystem>();
   for (const { arch, system } of found) {
     if (archs && !archs.includes(arch)) continue;
@@ -156,6 +157,17 @@ async function systemsOf(cluster: Cluster, { options, io, signal }: Asking): Pro
       pairs.set(`${arch} ${one}`, { arch, system: one });
   }
   return [...pairs.values()];
+}
+
+/** Systems are learnt from hosts: a processor that none of them has would be left out of the bundle. */
+function refuseUnknown(archs: readonly Architecture[], found: readonly HostSystem[]): void {
+  const unknown = archs.filter((arch) => !found.some((host) => host.arch === arch));
+  if (unknown.length === 0) return;
+  throw new SlipwayError(`--arch names ${unknown.join(' and ')}, which no host has: nobody says for which system its packages are`, {
+    code: 'OPTION_INVALID',
+    category: 'usage',
+    hint: 'Name the system too, such as --system debian-12, or leave packages out with --no-packages.',
+  });
 }
 
 interface Making {
