@@ -13,6 +13,7 @@ import { handshakeError, isClosed } from './handshake-error.ts';
 import { askCertificate } from './host-certificate.ts';
 import { hostKeyCheck } from './host-key.ts';
 import type { Target } from './target.ts';
+import { tunnel } from './tunnel.ts';
 
 /** A command's streams: reading gives its standard output, writing its standard input. Emits `exit` and `close`. */
 export interface Channel extends Duplex {
@@ -227,7 +228,7 @@ function link(target: Target, ssh: NodeSSH, { socket, via, keepalive }: DialOpti
       }),
     forward: async (address, port) => {
       try {
-        return await ssh.forwardOut('127.0.0.1', 0, address, port);
+        return tunnel(await ssh.forwardOut('127.0.0.1', 0, address, port));
       } catch (error) {
         if (gone !== undefined) throw gone;
         throw remoteError(target.name, 'REMOTE_UNREACHABLE', {

@@ -10,6 +10,8 @@ export interface TcpProxy {
   reset(): void;
   /** From now on nothing passes in either direction, and nobody is told; new connections are accepted and left without an answer. */
   blackHole(): void;
+  /** As a black hole, and nothing more is taken from clients either: their buffers fill. */
+  stall(): void;
   /** Everything is relayed again; what came meanwhile is lost. */
   heal(): void;
   /** The server's side is gone; the client's side stays open and silent. */
@@ -92,6 +94,10 @@ export async function startTcpProxy(targetPort: number, targetHost = '127.0.0.1'
     accepted: () => accepted,
     reset: resetAll,
     blackHole: () => (hole.client = hole.server = true),
+    stall() {
+      hole.client = hole.server = true;
+      for (const { client } of pairs) client.pause();
+    },
     heal: () => (hole.client = hole.server = false),
     deafen: (side) => (hole[side] = true),
     halfOpen() {

@@ -1,3 +1,4 @@
+import { PassThrough } from 'node:stream';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { isSlipwayError } from '../../../src/base/errors.ts';
 import { createFleet, type Fleet } from '../../../src/remote/fleet.ts';
@@ -97,6 +98,26 @@ describe('a jump host', () => {
     jump.dropAll();
     expect(await codeOf(running)).toBe('REMOTE_CONNECTION_LOST');
     expect(await codeOf(runner.run('echo'))).toBe('REMOTE_CONNECTION_LOST');
+  });
+
+  test('hides no host that goes dark in the middle of an upload', async () => {
+    const proxy = await startTcpProxy(sshd.port);
+    proxies.push(proxy);
+    const target = sshd.target({ port: proxy.port, hostKeys: 'off', jump: [sshd.target({ name: 'jump' })] });
+    const runner = await connect(target, { keepalive: { intervalMs: 300, count: 3 } });
+    runners.push(runner);
+    const session = runner.open('cat');
+    // The jump host confirms the end of a channel only when it is rid of what it holds for it: more is sent than the kernel takes off it.
+    const inputs = Array.from({ length: 5 }, () => new PassThrough());
+    let begun = 0;
+    const onLine = (): void => {
+      if (++begun < inputs.length) return;
+      proxy.stall();
+      for (const input of inputs) input.write(Buffer.alloc(3_000_000));
+    };
+    const uploads = inputs.map((stdin) => codeOf(runner.run('echo; cat >/dev/null', { stdin, onLine })));
+    expect(await Promise.all(uploads)).toEqual(inputs.map(() => 'REMOTE_CONNECTION_LOST'));
+    expect(await codeOf(session.done)).toBe('REMOTE_CONNECTION_LOST');
   });
 });
 
