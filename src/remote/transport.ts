@@ -228,7 +228,7 @@ function link(target: Target, ssh: NodeSSH, { socket, via, keepalive }: DialOpti
       }),
     forward: async (address, port) => {
       try {
-        return tunnel(await ssh.forwardOut('127.0.0.1', 0, address, port));
+        return tunnel(await ssh.forwardOut('127.0.0.1', 0, address, port), socket);
       } catch (error) {
         if (gone !== undefined) throw gone;
         throw remoteError(target.name, 'REMOTE_UNREACHABLE', {

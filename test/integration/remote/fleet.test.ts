@@ -143,6 +143,27 @@ describe('a fleet', () => {
     expect(jump.connections()).toBe(1);
   });
 
+  test('behind one jump host on a slow line keeps a host that is idle while others are sent much', async () => {
+    const roomy = await startSshd(['MaxStartups 100'], ['ed25519']);
+    try {
+      const proxy = await startTcpProxy(roomy.port);
+      proxies.push(proxy);
+      const jump = [roomy.target({ name: 'jump', port: proxy.port, hostKeys: 'off' })];
+      const targets = Array.from({ length: 25 }, (_, i) => roomy.target({ name: `host-${i}`, jump }));
+      fleet = createFleet(targets, { concurrency: 2, keepalive: { intervalMs: 1_000, count: 4 } });
+      const [idle, ...busy] = await Promise.all(fleet.names.map((name) => fleet!.runner(name)));
+      // Their windows of 2 MiB are ten seconds of this line.
+      proxy.limit(5_000_000);
+      const stdin = Buffer.alloc(2_000_000);
+      const uploads = busy.map((runner) => codeOf(runner.run('cat >/dev/null', { stdin })));
+      expect(await Promise.all(uploads)).toEqual(busy.map(() => 'no error'));
+      expect((await idle!.run('echo here')).stdout).toBe('here\n');
+    } finally {
+      await fleet?.closeAll();
+      await roomy.stop();
+    }
+  });
+
   test('connects at most so many hosts at a time', async () => {
     const server = await serverWith();
     let now = 0;
