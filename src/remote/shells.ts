@@ -144,6 +144,8 @@ export function createShells(link: Link, stats: RunnerStats): Shells {
       shell.outcome.then(back, back);
       const another = hasAnother(rights).then((has) => {
         if (!has) throw link.lost() ?? tooFewSessions(host, slots.inUse());
+        // A refusal of a moment may have lowered the limit to what those hold that nobody can wait for.
+        slots.allow(lasting + 1);
       });
       return { shell, another };
     },

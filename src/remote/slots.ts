@@ -5,6 +5,8 @@ export interface Slots {
   inUse(): number;
   /** Lowers the limit when the other side turns out to allow less. At least one place remains. */
   limitTo(count: number): void;
+  /** Raises it again when the other side turns out to allow so many after all. */
+  allow(count: number): void;
 }
 
 export function createSlots(count: number): Slots {
@@ -33,6 +35,10 @@ export function createSlots(count: number): Slots {
     inUse: () => used,
     limitTo(value) {
       limit = Math.max(1, Math.min(limit, value));
+    },
+    allow(value) {
+      limit = Math.max(limit, value);
+      next();
     },
   };
 }

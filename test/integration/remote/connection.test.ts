@@ -330,6 +330,23 @@ describe('sessions of a connection', () => {
     }
   });
 
+  test('of a real server that allows 3 are enough beside two that stay open, also after one was refused', async () => {
+    const strict = await startSshd(['MaxSessions 3'], ['ed25519']);
+    try {
+      const runner = keep(await connect(strict.target()));
+      const opened = (): Promise<unknown> => new Promise((onLine) => runner.open('echo; cat', { onLine }));
+      await opened();
+      const { begun, done } = running(runner, 'sleep 0.5');
+      await begun;
+      // The shell in reserve is the third, and not one for this script.
+      await Promise.all([done, runner.run('true', { asLoginUser: true })]);
+      await opened();
+      expect((await runner.run('echo hi')).stdout).toBe('hi\n');
+    } finally {
+      await strict.stop();
+    }
+  });
+
   test('that are refused altogether are told', async () => {
     const server = await serverWith({ maxSessions: 0 });
     expect(await failure(connect(server.target()))).toMatchObject({ code: 'REMOTE_SESSION_REFUSED' });
