@@ -1,3 +1,4 @@
+import { isSlipwayError } from '../base/errors.ts';
 import type { Asker } from './asker.ts';
 import type { Target } from './target.ts';
 import { dial, type DialOptions, type Link } from './transport.ts';
@@ -22,6 +23,9 @@ function askerOfHop(asker: Asker): Asker {
   };
 }
 
+/** It would be the same for the next host, and jump hosts lock out whoever fails often. */
+const isRefusal = (error: unknown): boolean => isSlipwayError(error) && /^(AUTH_|HOST_KEY_|PASSWORD_WITHHELD)/.test(error.code);
+
 export function createHops(): Hops {
   const hops = new Map<string, Hop>();
 
@@ -38,7 +42,7 @@ export function createHops(): Hops {
     try {
       return (hop.link = await hop.opening);
     } catch (error) {
-      if (hops.get(key) === hop) hops.delete(key);
+      if (hops.get(key) === hop && !isRefusal(error)) hops.delete(key);
       throw error;
     }
   };

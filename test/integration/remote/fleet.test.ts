@@ -143,6 +143,14 @@ describe('a fleet', () => {
     expect(jump.connections()).toBe(1);
   });
 
+  test('behind a jump host that refuses the login tries it once', async () => {
+    const [jump, host] = [await serverWith({ methods: ['password'], password: 'hunter2' }), await serverWith()];
+    const targets = ['a', 'b', 'c'].map((name) => host.target({ name, jump: [jump.target({ name: 'jump' })] }));
+    fleet = createFleet(targets, { concurrency: 1, prompts: { secret: async () => 'hunter3', hostKey: async () => false } });
+    expect(await Promise.all(fleet.names.map((name) => codeOf(fleet!.runner(name))))).toEqual(targets.map(() => 'AUTH_REFUSED'));
+    expect(jump.credentials.filter((each) => each.startsWith('password'))).toEqual(['password hunter3']);
+  });
+
   test('behind one jump host on a slow line keeps a host that is idle while others are sent much', async () => {
     const roomy = await startSshd(['MaxStartups 100'], ['ed25519']);
     try {
