@@ -123,12 +123,15 @@ export function deliveryBatch(
   return { script: text, stdin: Readable.from(archives()) };
 }
 
-/** Reads one line of a batch's output. */
-export function readReport(line: string, token: string): Report {
-  const match = line.startsWith(`@${token} `)
-    ? /^@\S+ (started|done|failed|undone|untouched|serving|broken|irreversible|stopped|displaced|wants) (\d+)$/.exec(line)
-    : null;
-  return match ? { kind: match[1] as 'started', index: Number(match[2]) } : { kind: 'output', text: line };
+/** Reads one line of a batch's output. A report ends a line, which output without a final newline has begun. */
+export function readReports(line: string, token: string): Report[] {
+  const at = line.lastIndexOf(`@${token} `);
+  const match =
+    at >= 0 &&
+    /^@\S+ (started|done|failed|undone|untouched|serving|broken|irreversible|stopped|displaced|wants) (\d+)$/.exec(line.slice(at));
+  if (!match) return [{ kind: 'output', text: line }];
+  const report: Report = { kind: match[1] as 'started', index: Number(match[2]) };
+  return at === 0 ? [report] : [{ kind: 'output', text: line.slice(0, at) }, report];
 }
 
 /** What a step reads, in order. A file whose bytes only its host has reads nothing. */

@@ -6,7 +6,7 @@ import { quote } from '../base/quote.ts';
 import type { Runner } from '../remote/runner.ts';
 import type { Delivery } from './actions/artefact.ts';
 import { WAITS } from './actions/package.ts';
-import { deliveryBatch, readReport, stepsBatch, type Batch, type BatchOptions, type PutBack } from './batch.ts';
+import { deliveryBatch, readReports, stepsBatch, type Batch, type BatchOptions, type PutBack, type Report } from './batch.ts';
 import { nameOf, type Emit } from './events.ts';
 import type { LocalHandler, Materials } from './materials.ts';
 import { concernOf, laneOf, waitingFor, waitsFor } from './order.ts';
@@ -192,56 +192,56 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
       const { batch, deliveries, relay, onSent } = await render(steps, batchOptions);
       let gone = 0;
       const count = (bytes: number): void => onSent?.((gone += bytes));
+      const hear = (report: Report): void => {
+        if (report.kind === 'output') {
+          output.push(report.text);
+          if (output.length > EVIDENCE_LINES) output.shift();
+          const running = steps.find((step) => is(step.id, 'running'));
+          if (running && isForReaders(running.action, report.text) && !shown.has(report.text)) {
+            shown.add(report.text);
+            options.emit({ code: 'step.progress', step: nameOf(running), text: report.text });
+          }
+          return;
+        }
+        const step = steps[report.index]!;
+        if (report.kind === 'wants') {
+          const wanted = deliveries?.[report.index];
+          // What cannot be read here ends the script, which says so.
+          if (relay && wanted)
+            relay
+              .supply(host, wanted, { stdin: batch.conversation!, onSent: count })
+              .catch((error: Error) => batch.conversation!.destroy(error));
+          return;
+        }
+        if (report.kind === 'started') {
+          startedAt = performance.now();
+          shown = new Set();
+          if (steps[0]!.lane !== 'delivery') output = [];
+          set(step, 'running');
+          options.emit({ code: 'step.started', step: nameOf(step) });
+        } else if (report.kind === 'done') {
+          set(step, 'done');
+          options.emit({ code: 'step.done', step: nameOf(step), ms: Math.round(performance.now() - startedAt) });
+          if (relay && step.lane === 'delivery') count(relay.arrived(host, deliveries![report.index]!));
+          // Whoever waits for it does not wait for the rest of its script.
+          pump();
+        } else if (report.kind === 'undone') {
+          set(step, 'undone');
+          options.emit({ code: 'step.undone', step: nameOf(step) });
+        } else if (report.kind === 'failed') {
+          fail(step, `could not ${step.summary}`, { evidence: output.join('\n'), putBack });
+        } else if (report.kind === 'displaced') {
+          fail(step, displaced(host));
+        } else if (report.kind === 'stopped') {
+          toldToStop = true;
+        } else {
+          putBack = report.kind;
+        }
+      };
       const result = await runner.run(batch.script, {
         stdin: batch.stdin,
         silentMs: 1000 * (SILENCE + Math.max(...steps.map(patienceOf))),
-        onLine: (line) => {
-          const report = readReport(line, token);
-          if (report.kind === 'output') {
-            output.push(report.text);
-            if (output.length > EVIDENCE_LINES) output.shift();
-            const running = steps.find((step) => is(step.id, 'running'));
-            if (running && isForReaders(running.action, report.text) && !shown.has(report.text)) {
-              shown.add(report.text);
-              options.emit({ code: 'step.progress', step: nameOf(running), text: report.text });
-            }
-            return;
-          }
-          const step = steps[report.index]!;
-          if (report.kind === 'wants') {
-            const wanted = deliveries?.[report.index];
-            // What cannot be read here ends the script, which says so.
-            if (relay && wanted)
-              relay
-                .supply(host, wanted, { stdin: batch.conversation!, onSent: count })
-                .catch((error: Error) => batch.conversation!.destroy(error));
-            return;
-          }
-          if (report.kind === 'started') {
-            startedAt = performance.now();
-            shown = new Set();
-            if (steps[0]!.lane !== 'delivery') output = [];
-            set(step, 'running');
-            options.emit({ code: 'step.started', step: nameOf(step) });
-          } else if (report.kind === 'done') {
-            set(step, 'done');
-            options.emit({ code: 'step.done', step: nameOf(step), ms: Math.round(performance.now() - startedAt) });
-            if (relay && step.lane === 'delivery') count(relay.arrived(host, deliveries![report.index]!));
-            // Whoever waits for it does not wait for the rest of its script.
-            pump();
-          } else if (report.kind === 'undone') {
-            set(step, 'undone');
-            options.emit({ code: 'step.undone', step: nameOf(step) });
-          } else if (report.kind === 'failed') {
-            fail(step, `could not ${step.summary}`, { evidence: output.join('\n'), putBack });
-          } else if (report.kind === 'displaced') {
-            fail(step, displaced(host));
-          } else if (report.kind === 'stopped') {
-            toldToStop = true;
-          } else {
-            putBack = report.kind;
-          }
-        },
+        onLine: (line) => readReports(line, token).forEach(hear),
       });
       if (owed().length === 0 || (toldToStop && options.stop.aborted)) return;
       const message = toldToStop

@@ -1,5 +1,5 @@
 # Begins every script that does steps on a host: the functions that they use, and the lock that a later run waits for. It refuses to start when another
-# run has taken the host over. What a step prints is passed on; lines that begin with @TOKEN report.
+# run has taken the host over. What a step prints is passed on; what follows @TOKEN in a line reports.
 #
 #   own PATH          keeps what was there before we first wrote, but where all is ours: a delivery may have made the directory a moment ago
 #   vacate PATH       makes room where an empty directory has taken the place of something of ours

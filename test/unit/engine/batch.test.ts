@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { sha256Of } from '../../../src/base/digest.ts';
 import { shellFor } from '../../../src/engine/actions/index.ts';
-import { readReport, stepsBatch, type Report } from '../../../src/engine/batch.ts';
+import { readReports, stepsBatch, type Report } from '../../../src/engine/batch.ts';
 import { RUN, VAR } from '../../../src/engine/state.ts';
 import type { Action, Step } from '../../../src/engine/step.ts';
 import { stepOf } from '../../helpers/spelt.ts';
@@ -64,7 +64,7 @@ async function run(
     reports: stdout
       .split('\n')
       .filter(Boolean)
-      .map((line) => readReport(line, 'tok')),
+      .flatMap((line) => readReports(line, 'tok')),
     code: status ?? 255,
   };
 }

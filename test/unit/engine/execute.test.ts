@@ -428,3 +428,8 @@ describe('a script is given up', () => {
     expect(limits).toEqual([[1000 * seconds, undefined]]);
   });
 });
+
+test('a step is heard to end though its output ends in no newline', async () => {
+  const outcome = await play([step('a/1', 'printf fine'), step('a/2', 'printf why; exit 1')]);
+  expect(outcome).toMatchObject({ done: 1, failures: [{ message: 'could not do a/2', evidence: 'why' }] });
+});
