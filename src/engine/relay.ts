@@ -33,7 +33,7 @@ const GIVING = `${OPT}/.giving`;
 /** How long a host may take to begin giving, and to clean up after it. */
 const OPENING_MS = 20_000;
 
-/** How long a host waits for another one to be sent an archive: nobody may keep all others waiting. */
+/** How long hosts wait for another one that takes no more of the archive that it is sent: nobody may keep all others waiting. */
 const PATIENCE_MS = 300_000;
 
 /** Archives that a host could not take from another one, after which it does not ask him again. */
@@ -64,6 +64,14 @@ interface Giver {
   port: string;
 }
 
+interface Transfer {
+  host: string;
+  /** False: it has stood still for too long. */
+  isOver: Promise<boolean>;
+  moved(): void;
+  end(): void;
+}
+
 interface Conversation {
   stdin: PassThrough;
   /** Is told of each piece. */
@@ -91,7 +99,7 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
   /** By digest: hosts that have it and give. */
   const holders = new Map<string, Set<string>>();
   /** By digest: the host that is being sent it. */
-  const receiving = new Map<string, { host: string; over: Promise<void>; end: () => void }>();
+  const receiving = new Map<string, Transfer>();
   /** What a host was told last: when it asks for the same again, that was no good. */
   const told = new Map<string, { sha256: string; giver: string }>();
   /** By host and giver: what he was of no use for. One archive may fail on a busy host, and all do behind a firewall. */
@@ -177,14 +185,9 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
       if (giver) return giver;
       const other = receiving.get(sha256);
       if (other === undefined || other.host === host || isUseless(host, other.host, sha256)) break;
-      const isOver = await Promise.race([other.over.then(() => true), delay(PATIENCE_MS, false, { ref: false })]);
-      if (!isOver) fail(host, other.host, sha256);
+      if (!(await other.isOver)) fail(host, other.host, sha256);
     }
-    if (!receiving.has(sha256)) {
-      let end!: () => void;
-      const over = new Promise<void>((resolve) => (end = resolve));
-      receiving.set(sha256, { host, over, end });
-    }
+    if (!receiving.has(sha256)) receiving.set(sha256, transferTo(host));
     if (!givers.has(host)) givers.set(host, open(host));
     await givers.get(host);
     return undefined;
@@ -210,6 +213,8 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
       for await (const chunk of piecesOf(path)) {
         if (stdin.destroyed) return;
         if (!stdin.write(chunk)) await drained(stdin);
+        const awaited = receiving.get(sha256);
+        if (awaited?.host === host) awaited.moved();
         count(chunk.length);
         onSent(chunk.length);
       }
@@ -229,6 +234,21 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
       for (const session of sessions) session.end();
       const ended = Promise.all(sessions.map(({ done }) => done.catch(() => undefined)));
       await Promise.race([ended, delay(OPENING_MS, undefined, { ref: false })]);
+    },
+  };
+}
+
+function transferTo(host: string): Transfer {
+  let settle!: (isOver: boolean) => void;
+  const isOver = new Promise<boolean>((resolve) => (settle = resolve));
+  const patience = setTimeout(() => settle(false), PATIENCE_MS).unref();
+  return {
+    host,
+    isOver,
+    moved: () => void patience.refresh(),
+    end() {
+      clearTimeout(patience);
+      settle(true);
     },
   };
 }
