@@ -8,6 +8,7 @@ import type { Delivery } from './actions/artefact.ts';
 import { WAITS } from './actions/package.ts';
 import { deliveryBatch, readReports, stepsBatch, type Batch, type BatchOptions, type PutBack, type Report } from './batch.ts';
 import { nameOf, type Emit } from './events.ts';
+import { lapsed } from './lock.ts';
 import type { LocalHandler, Materials } from './materials.ts';
 import { concernOf, laneOf, waitingFor, waitsFor } from './order.ts';
 import { hostsOf, type Plan } from './plan.ts';
@@ -74,8 +75,6 @@ const EVIDENCE_LINES = 400;
 
 /** The hosts that a step is done for together; none: it is done for one. */
 const eachOf = ({ action }: Step): readonly string[] => (action.kind === 'script' && action.each) || [];
-
-const displaced = (host: string): string => `another run has taken ${host} over`;
 
 /** Seconds without a word from a script and without a byte of what it is sent; beside what a step waits for on purpose. */
 const SILENCE = 600;
@@ -231,7 +230,8 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
         } else if (report.kind === 'failed') {
           fail(step, `could not ${step.summary}`, { evidence: output.join('\n'), putBack });
         } else if (report.kind === 'displaced') {
-          fail(step, displaced(host));
+          const cause = lapsed(host);
+          fail(step, cause.message, { cause });
         } else if (report.kind === 'stopped') {
           toldToStop = true;
         } else {
@@ -244,9 +244,10 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
         onLine: (line) => readReports(line, token).forEach(hear),
       });
       if (owed().length === 0 || (toldToStop && options.stop.aborted)) return;
+      if (!toldToStop && (await isTakenOver(host))) throw lapsed(host);
       const message = toldToStop
         ? `${host} was told by somebody else to stop (${RUN}/stop)`
-        : ((await takenOver(host)) ?? `the script ended early (exit code ${result.code})`);
+        : `the script ended early (exit code ${result.code})`;
       for (const step of owed()) fail(step, message, { evidence: (output.join('\n') + result.stderr).trim() });
     } catch (error) {
       if (isInterruption(error)) return;
@@ -257,10 +258,10 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
   };
 
   /** Whoever takes a host over ends what runs there; a script that is ended can't tell. */
-  const takenOver = async (host: string): Promise<string | undefined> => {
+  const isTakenOver = async (host: string): Promise<boolean> => {
     const asked = (await options.runner(host)).run(`[ "$(cat ${RUN}/token)" = ${quote(options.run)} ] || echo other`);
     const { stdout } = await asked.catch(() => ({ stdout: '' }));
-    return stdout.trim() === 'other' ? displaced(host) : undefined;
+    return stdout.trim() === 'other';
   };
 
   /** Whether somebody let go because the run was stopped: that is no failure, and its steps count as not begun. */

@@ -18,7 +18,7 @@ export interface LockInfo {
 export interface HostLock {
   /** Changes whenever a run did something on the host: an unchanged stamp means that what was gathered still holds. */
   stamp: string;
-  /** Why the lock is not held any more: the connection that held it is gone. */
+  /** Why the lock is not held any more: the connection that held it is gone, or it has lapsed. */
   lost(): unknown;
   /** The run's scripts begin no further step there. Travels with the heartbeats: the host may allow no session for more (MaxSessions of sshd). */
   stop(): void;
@@ -51,6 +51,15 @@ const locked = (host: string, holder: string): SlipwayError =>
     hint: 'wait until that run has finished; a run whose program is gone gives its lock up after a minute',
   });
 
+/** Another run gets a lock only after it has lapsed, and may have come and gone since: whether there was one cannot be told. */
+export const lapsed = (host: string): SlipwayError =>
+  new SlipwayError(`the lock on ${host} has lapsed: this run was not heard of there for a minute`, {
+    code: 'LOCK_LOST',
+    category: 'failed',
+    where: { host },
+    hint: 'this machine slept, the program was suspended or the link stalled, and another run may have taken over: run the same command again',
+  });
+
 /**
  * Takes the host's lock and keeps it until `release`, until this program ends, or until 60 s after its last heartbeat unless an archive
  * is still arriving. A holder that has missed a heartbeat is waited for: most likely it is our own run of a moment ago, whose connection
@@ -77,7 +86,10 @@ export async function takeLock(runner: Runner, info: LockInfo): Promise<HostLock
   const beat = setInterval(() => held.writeLine('beat'), HEARTBEAT_MS);
   beat.unref();
   let lost: unknown;
-  held.done.catch((error: unknown) => (lost = error));
+  held.done.then(
+    ({ code }) => (lost = code === 0 ? lapsed(runner.host) : undefined),
+    (error: unknown) => (lost = error),
+  );
   return {
     stamp: answer.slice(7).trim(),
     lost: () => lost,

@@ -60,7 +60,7 @@ describe('an install that is interrupted again and again', () => {
       await second('apply', '--yes');
       process.kill('SIGCONT');
     });
-    expect([first.exitCode, first.stderr]).toEqual([1, expect.stringMatching(/another run has taken (cp-1|w-1) over/)]);
+    expect([first.exitCode, first.stderr]).toEqual([1, expect.stringMatching(/the lock on (cp-1|w-1) has lapsed/)]);
     expect((await second('apply', '--yes')).stderr).toContain('Nothing to change');
     await second('verify');
     await rm(directory, { recursive: true });

@@ -340,13 +340,13 @@ describe('a script that does not do its work is a failure', () => {
   test('when another run has taken the host over', async () => {
     const steps = [step('a/1', 'echo a1 >>log'), step('a/2', 'echo a2 >>log')];
     writeFileSync(join(shell('a').root, 'run/token'), 'other\n');
-    expect(failed(await play(steps))).toEqual([{ id: 'a/1', message: 'another run has taken a over', begun: false }]);
+    expect(failed(await play(steps))).toEqual([{ id: 'a/1', message: expect.stringContaining('the lock on a has lapsed'), begun: false }]);
     expect(wrote('log')).toEqual([]);
   });
 
   test('when another run takes the host over in the middle and ends what runs there', async () => {
     const outcome = await play([step('a/1', `echo other >a/run/token; kill -TERM $$`), step('a/2', '')]);
-    expect(failed(outcome)).toEqual([{ id: 'a/1', message: 'another run has taken a over', begun: true }]);
+    expect(failed(outcome)).toEqual([{ id: 'a/1', message: expect.stringContaining('the lock on a has lapsed'), begun: true }]);
   });
 
   test('when it ends well and reports nothing', async () => {

@@ -69,6 +69,7 @@ test('is kept without heartbeats while an archive arrives, and lapses when that 
   await delay(500);
   expect(isHeld()).toBe(true);
   utimesSync(archive, 0, 0);
-  while (isHeld()) await delay(10);
+  while (lock.lost() === undefined) await delay(10);
+  expect([isHeld(), lock.lost()]).toMatchObject([false, { code: 'LOCK_LOST' }]);
   await lock.release();
 });
