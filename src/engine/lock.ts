@@ -1,6 +1,7 @@
 import { SlipwayError } from '../base/errors.ts';
 import type { Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
+import { aborted } from '../remote/errors.ts';
 import type { Runner, Session } from '../remote/runner.ts';
 import { GIVE_UP, HEARING, HEARTBEAT_MS, SILENT } from './heartbeat.ts';
 import { RUN, VAR, type HostState } from './state.ts';
@@ -23,6 +24,14 @@ export interface HostLock {
   /** The run's scripts begin no further step there. Travels with the heartbeats: the host may allow no session for more (MaxSessions of sshd). */
   stop(): void;
   release(): Promise<void>;
+}
+
+/** For the time in which a lock waits for what an earlier run has left at work. */
+export interface Waiting {
+  /** Is called once, when it begins. */
+  onWait?(): void;
+  /** Ends it. */
+  stop?: AbortSignal;
 }
 
 /** Shell text that prints the stamp which `takeLock` compares. */
@@ -65,24 +74,24 @@ export const lapsed = (host: string): SlipwayError =>
  * is still arriving. A holder that has missed a heartbeat is waited for: most likely it is our own run of a moment ago, whose connection
  * broke without the host's knowing. What a lost run may have left running is ended first; package managers are waited for.
  *
- * @throws SlipwayError LOCKED (category locked) naming the holder.
+ * @throws SlipwayError LOCKED (category locked) naming the holder; LOCK_FAILED; ABORTED.
  */
-export async function takeLock(runner: Runner, info: LockInfo): Promise<HostLock> {
+export async function takeLock(runner: Runner, info: LockInfo, { onWait, stop }: Waiting = {}): Promise<HostLock> {
   let session: Session | undefined;
+  let waits = 0;
   const answer = await new Promise<string>((resolve, reject) => {
-    session = runner.open(lockScript(info), { onLine: resolve });
+    const onLine = (line: string): void => {
+      if (line !== 'waiting') return resolve(line);
+      if (waits++ === 0) onWait?.();
+      if (stop?.aborted === true) session!.end();
+      else session!.writeLine('beat');
+    };
+    session = runner.open(lockScript(info), { onLine });
     session.done.then((result) => resolve(`ended ${result.code} ${result.stderr}`), reject);
   });
   const held = session!;
   if (answer.startsWith('held ')) throw locked(runner.host, answer.slice(5));
-  if (!answer.startsWith('locked ')) {
-    throw new SlipwayError(`the lock on ${runner.host} could not be taken: ${answer.replace(/^\w+ /, '').trim()}`, {
-      code: 'LOCK_FAILED',
-      category: 'failed',
-      where: { host: runner.host },
-      hint: `look at ${RUN} on the host: it must be writable by root, and flock must be installed`,
-    });
-  }
+  if (!answer.startsWith('locked ')) throw stop?.aborted === true ? aborted(runner.host) : lockFailed(runner.host, answer);
   const beat = setInterval(() => held.writeLine('beat'), HEARTBEAT_MS);
   beat.unref();
   let lost: unknown;
@@ -100,6 +109,19 @@ export async function takeLock(runner: Runner, info: LockInfo): Promise<HostLock
       await held.done.catch(() => undefined);
     },
   };
+}
+
+function lockFailed(host: string, answer: string): SlipwayError {
+  const [why, hint] =
+    answer === 'busy'
+      ? ['a command of an earlier run does not end', `let it finish, or end it: fuser -v ${RUN}/steps on the host names its processes`]
+      : [answer.replace(/^\w+ /, '').trim(), `look at ${RUN} on the host: it must be writable by root, and flock must be installed`];
+  return new SlipwayError(`the lock on ${host} could not be taken: ${why}`, {
+    code: 'LOCK_FAILED',
+    category: 'failed',
+    where: { host },
+    hint,
+  });
 }
 
 function lockScript({ run, operator, verb, since }: LockInfo): Shell {

@@ -142,11 +142,12 @@ export async function preparePlan<C, By>(
 /** All or none: a lock that cannot be had releases the others. */
 async function takeLocks(
   hosts: readonly string[],
-  { runner, lock, emit }: Pick<Pipeline<never, never>, 'runner' | 'lock' | 'emit'>,
+  { runner, lock, emit, stop }: Pick<Pipeline<never, never>, 'runner' | 'lock' | 'emit' | 'stop'>,
 ): Promise<Map<string, HostLock>> {
   const results = await Promise.allSettled(
     hosts.map(async (host) => {
-      const held = await takeLock(await runner(host), lock);
+      const message = 'an earlier run has left a package manager or a restart at work: waiting for its end, ten minutes at most';
+      const held = await takeLock(await runner(host), lock, { stop, onWait: () => emit({ code: 'warning', host, message }) });
       emit({ code: 'lock.taken', host });
       return [host, held] as const;
     }),

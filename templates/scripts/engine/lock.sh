@@ -1,6 +1,7 @@
 # Behind heartbeat.sh: takes the host for one run, and keeps it while the operator is there. Prints `locked STAMP`, or `held` and who holds it. A holder that
 # was silent for SILENT seconds is probably gone, and waited for, GIVE_UP seconds at most. What a lost run may have left running is ended first; package
-# managers are waited for. The line `stop` has the run's scripts begin no further step.
+# managers are waited for, ten minutes at most (then it prints `busy`): meanwhile it prints `waiting` again and again, and goes on when that is answered.
+# The line `stop` has the run's scripts begin no further step.
 #
 # `s_stamp`, which prints the stamp, is defined ahead of it. ID is the run, and HOLDER says whose it is, for people. RUN and VAR are our directories.
 
@@ -26,11 +27,18 @@ end_all() {
     [ "$what" = wait ] || kill -"$1" -"$group" 2>/dev/null
   done
 }
+leave() { rm -f "$RUN/holder" "$RUN/token"; }
 end_all TERM
 exec 8>>"$RUN/steps"
 flock -w 5 8 || {
   end_all KILL
-  flock -w 600 8 || { echo 'a command of an earlier run does not end'; exit 1; }
+  deadline=$(($(date +%s) + 600))
+  until flock -w 1 8; do
+    [ "$(date +%s)" -lt "$deadline" ] || { leave; echo busy; exit 1; }
+    echo waiting
+    s_next_word >/dev/null || { leave; exit 1; }
+    : >"$RUN/beat"
+  done
 }
 exec 8>&-
 rm -f "$RUN"/running/* "$RUN"/input.* "$RUN/stop"
@@ -40,6 +48,6 @@ while word=$(s_next_word); do
   [ "$word" != stop ] || : >"$RUN/stop"
   : >"$RUN/beat"
 done
-rm -f "$RUN/holder" "$RUN/token"
+leave
 # Nothing of ours is on the host: it was reset, or never touched.
 [ -e "$VAR/owned" ] || { rmdir "$VAR/before" "$VAR"; [ -e "$VAR/journal.ndjson" ] || rm -rf "$RUN"; } 2>/dev/null

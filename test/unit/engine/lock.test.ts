@@ -1,10 +1,11 @@
 import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { INCOMING } from '../../../src/engine/actions/artefact.ts';
 import { takeLock } from '../../../src/engine/lock.ts';
 import { RUN, VAR } from '../../../src/engine/state.ts';
@@ -26,7 +27,7 @@ const runner = {
   host: 'h',
   open(script: string, { onLine }: { onLine: (line: string) => void }) {
     const moved = script.replaceAll(RUN, join(root, 'run')).replaceAll(VAR, join(root, 'var')).replaceAll(INCOMING, join(root, 'incoming'));
-    const child = spawn('sh', ['-c', moved.replace(/^GIVE_UP=.*/gm, 'GIVE_UP=0.1')]);
+    const child = spawn('sh', ['-c', moved.replace(/^GIVE_UP=.*/gm, 'GIVE_UP=0.1').replace('flock -w 5', 'flock -n')]);
     createInterface({ input: child.stdout }).on('line', onLine);
     const done = new Promise<RunResult>((resolve) => child.on('close', (code) => resolve({ code: code ?? 255, stdout: '', stderr: '' })));
     return { done, writeLine: (line: string) => child.stdin.write(`${line}\n`), end: () => child.stdin.end() };
@@ -72,4 +73,35 @@ test('is kept without heartbeats while an archive arrives, and lapses when that 
   while (lock.lost() === undefined) await delay(10);
   expect([isHeld(), lock.lost()]).toMatchObject([false, { code: 'LOCK_LOST' }]);
   await lock.release();
+});
+
+describe('while the package manager of an earlier run is at work', () => {
+  let manager: ChildProcess;
+  const edited = (edit: (script: string) => string): Runner => ({
+    ...runner,
+    open: (script, options) => runner.open(edit(script), options),
+  });
+  const patient = edited((script) => script.replace('timeout "$GIVE_UP"', 'timeout 60'));
+  beforeEach(async () => {
+    mkdirSync(join(root, 'run'));
+    manager = spawn('flock', ['-s', join(root, 'run/steps'), 'sh', '-c', 'echo; cat']);
+    await once(manager.stdout!, 'data');
+  });
+  afterEach(() => void manager.stdin!.end());
+
+  test('that is told, and the lock is taken after it', async () => {
+    const lock = await takeLock(patient, info, { onWait: () => manager.stdin!.end() });
+    await lock.release();
+  });
+
+  test('an interrupt ends the wait, and leaves the host to the next run', async () => {
+    const stop = new AbortController();
+    await expect(takeLock(patient, info, { stop: stop.signal, onWait: () => stop.abort() })).rejects.toMatchObject({ code: 'ABORTED' });
+    expect(existsSync(join(root, 'run/holder'))).toBe(false);
+  });
+
+  test('for too long, the hint is about that', async () => {
+    const hasty = edited((script) => script.replace('+ 600', '+ 0'));
+    await expect(takeLock(hasty, info)).rejects.toMatchObject({ code: 'LOCK_FAILED', hint: expect.stringContaining('let it finish') });
+  });
 });
