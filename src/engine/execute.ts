@@ -26,6 +26,8 @@ export interface ExecuteOptions {
   stop: AbortSignal;
   /** Writes the file that a script looks for before each step. */
   stopHost(host: string): void;
+  /** Throws when what serves on the host may not be replaced now. */
+  beforeChange?(host: string): void;
   /** How many hosts receive archives at the same time. */
   uploads?: number;
 }
@@ -187,6 +189,7 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
     let shown = new Set<string>();
     try {
       const runner = await options.runner(host);
+      if (steps.some(({ change }) => change !== undefined)) options.beforeChange?.(host);
       const batchOptions: BatchOptions = { run: options.run, token, bytes: (ref) => options.materials.bytes(ref) };
       const { batch, deliveries, relay, onSent } = await render(steps, batchOptions);
       let gone = 0;

@@ -1,4 +1,4 @@
-import { gatherErrors, isSlipwayError, SlipwayError } from '../base/errors.ts';
+import { gatherErrors, isSlipwayError, messageOf, SlipwayError } from '../base/errors.ts';
 import type { Runner } from '../remote/runner.ts';
 import type { Emit } from './events.ts';
 import { execute, type Outcome } from './execute.ts';
@@ -82,6 +82,7 @@ export async function runPipeline<C, By>(pipeline: Pipeline<C, By>): Promise<Fin
     }
     if (plan.steps.length > 0) {
       emit({ code: 'stage', stage: 'run' });
+      const reliedOn = pipeline.reliesOn?.(plan, gathered.context) ?? [];
       outcome = await execute(plan, {
         run: pipeline.lock.run,
         // A connection of its own would work without the lock that went with the other.
@@ -94,6 +95,7 @@ export async function runPipeline<C, By>(pipeline: Pipeline<C, By>): Promise<Fin
         emit,
         stop: pipeline.stop,
         stopHost: (host) => locks.get(host)?.stop(),
+        beforeChange: (host) => refuseWithoutOthers(host, reliedOn, locks),
       });
     }
   } finally {
@@ -175,5 +177,19 @@ function refuseUnlocked(hosts: readonly string[], locks: ReadonlyMap<string, Hos
     code: 'PLAN_OUTDATED',
     category: 'refused',
     hint: 'run the command again to see the new plan',
+  });
+}
+
+/** Of hosts that rely on each other one can be spared only while the others are there. Throws LOCK_LOST (failed). */
+function refuseWithoutOthers(host: string, reliedOn: readonly string[], locks: ReadonlyMap<string, HostLock>): void {
+  const gone = reliedOn.includes(host) ? reliedOn.find((other) => locks.get(other)?.lost() !== undefined) : undefined;
+  if (gone === undefined) return;
+  const cause = locks.get(gone)!.lost();
+  throw new SlipwayError(`${host} is not restarted while ${gone} may be away: ${messageOf(cause)}`, {
+    code: 'LOCK_LOST',
+    category: 'failed',
+    where: { host },
+    hint: `see whether ${gone} is well, and run the same command again: it looks at the hosts first`,
+    cause,
   });
 }

@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -118,6 +118,26 @@ describe('a host without steps that the plan relies on', () => {
     await expect(runPipeline(relying()).finally(() => other.release())).rejects.toMatchObject({ code: 'LOCKED', where: { host: 'b' } });
     expect(existsSync(join(root, 'done'))).toBe(false);
     await expectUnlocked();
+  });
+
+  test('keeps the other from being restarted once it is lost, and from nothing else', async () => {
+    const first = want('a/1', 'until [ -e lost ]; do sleep 0.02; done');
+    const restart: Desired = { ...want('a/2', ': >restarted', ['a/1']), lane: 'rollout', change: 'a/control-plane' };
+    const running = runPipeline(
+      pipeline([[first, restart]], {
+        reliesOn: () => ['a', 'b'],
+        emit: (event) => {
+          if (event.code !== 'step.started' || event.step.id !== 'a/1') return;
+          hosts['b']!.loseConnection();
+          writeFileSync(join(root, 'lost'), '');
+        },
+      }),
+    );
+    await expect(running).rejects.toMatchObject({
+      message: expect.stringContaining('1 steps are done'),
+      errors: [{ code: 'LOCK_LOST', message: expect.stringContaining('a is not restarted while b may be away') }],
+    });
+    expect(existsSync(join(root, 'restarted'))).toBe(false);
   });
 
   test('is read again when another run has changed it meanwhile', async () => {
