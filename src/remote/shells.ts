@@ -96,7 +96,8 @@ export function createShells(link: Link, stats: RunnerStats): Shells {
   };
 
   const take = async (rights: Rights): Promise<TakenShell> => {
-    let deadline: number | undefined;
+    // Not by the clock: between two attempts it may wait long for a place.
+    let pausedMs = 0;
     for (;;) {
       const release = await slots.take();
       try {
@@ -111,11 +112,11 @@ export function createShells(link: Link, stats: RunnerStats): Shells {
         if (gone !== undefined) throw gone;
         if (others > lasting) {
           slots.limitTo(others);
-          deadline = undefined;
+          pausedMs = 0;
         } else if (!(await giveUpReserve())) {
-          deadline ??= performance.now() + freeingMs;
-          if (performance.now() > deadline) throw others > 0 ? tooFewSessions(host, others) : sessionRefused(host, error);
+          if (pausedMs >= freeingMs) throw others > 0 ? tooFewSessions(host, others) : sessionRefused(host, error);
           await delay(pollMs);
+          pausedMs += pollMs;
         }
       }
     }
