@@ -19,7 +19,7 @@ export interface LockInfo {
 export interface HostLock {
   /** Changes whenever a run did something on the host: an unchanged stamp means that what was gathered still holds. */
   stamp: string;
-  /** Why the lock is not held any more: the connection that held it is gone, or it has lapsed. */
+  /** Why the lock is not held any more: the connection or the script that held it is gone, or it has lapsed. */
   lost(): unknown;
   /** The run's scripts begin no further step there. Travels with the heartbeats: the host may allow no session for more (MaxSessions of sshd). */
   stop(): void;
@@ -69,12 +69,20 @@ export const lapsed = (host: string): SlipwayError =>
     hint: 'this machine slept, the program was suspended or the link stalled, and another run may have taken over: run the same command again',
   });
 
+const ended = (host: string, code: number): SlipwayError =>
+  new SlipwayError(`the lock on ${host} is gone: what held it was ended there (exit code ${code})`, {
+    code: 'LOCK_LOST',
+    category: 'failed',
+    where: { host },
+    hint: 'the host may be shutting down, or out of memory: see whether it is well, and run the same command again',
+  });
+
 /**
  * Takes the host's lock and keeps it until `release`, until this program ends, or until 60 s after its last heartbeat unless an archive
  * is still arriving. A holder that has missed a heartbeat is waited for: most likely it is our own run of a moment ago, whose connection
  * broke without the host's knowing. What a lost run may have left running is ended first; package managers are waited for.
  *
- * @throws SlipwayError LOCKED (category locked) naming the holder; LOCK_FAILED; ABORTED.
+ * @throws SlipwayError LOCKED (category locked) naming the holder; LOCK_FAILED; LOCK_LOST; ABORTED.
  */
 export async function takeLock(runner: Runner, info: LockInfo, { onWait, stop }: Waiting = {}): Promise<HostLock> {
   let session: Session | undefined;
@@ -96,7 +104,7 @@ export async function takeLock(runner: Runner, info: LockInfo, { onWait, stop }:
   beat.unref();
   let lost: unknown;
   held.done.then(
-    ({ code }) => (lost = code === 0 ? lapsed(runner.host) : undefined),
+    ({ code }) => (lost = code === 0 ? lapsed(runner.host) : ended(runner.host, code)),
     (error: unknown) => (lost = error),
   );
   return {
@@ -112,6 +120,7 @@ export async function takeLock(runner: Runner, info: LockInfo, { onWait, stop }:
 }
 
 function lockFailed(host: string, answer: string): SlipwayError {
+  if (answer === 'lapsed') return lapsed(host);
   const [why, hint] =
     answer === 'busy'
       ? ['a command of an earlier run does not end', `let it finish, or end it: fuser -v ${RUN}/steps on the host names its processes`]

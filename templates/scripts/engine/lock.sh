@@ -1,7 +1,7 @@
 # Behind heartbeat.sh: takes the host for one run, and keeps it while the operator is there. Prints `locked STAMP`, or `held` and who holds it. A holder that
 # was silent for SILENT seconds is probably gone, and waited for, GIVE_UP seconds at most. What a lost run may have left running is ended first; package
-# managers are waited for, ten minutes at most (then it prints `busy`): meanwhile it prints `waiting` again and again, and goes on when that is answered.
-# The line `stop` has the run's scripts begin no further step.
+# managers are waited for, ten minutes at most (then it prints `busy`): meanwhile it prints `waiting` again and again, and goes on when that is answered
+# (else it prints `lapsed`). The line `stop` has the run's scripts begin no further step.
 #
 # `s_stamp`, which prints the stamp, is defined ahead of it. ID is the run, and HOLDER says whose it is, for people. RUN and VAR are our directories.
 
@@ -36,7 +36,7 @@ flock -w 5 8 || {
   until flock -w 1 8; do
     [ "$(date +%s)" -lt "$deadline" ] || { leave; echo busy; exit 1; }
     echo waiting
-    s_next_word >/dev/null || { leave; exit 1; }
+    s_next_word >/dev/null || { leave; echo lapsed; exit 1; }
     : >"$RUN/beat"
   done
 }

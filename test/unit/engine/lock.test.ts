@@ -34,6 +34,11 @@ const runner = {
   },
 } as unknown as Runner;
 
+const edited = (edit: (script: string) => string): Runner => ({
+  ...runner,
+  open: (script, options) => runner.open(edit(script), options),
+});
+
 const info = { run: 'r', operator: 'o@m', verb: 'apply', since: '2026-01-01T00:00:00Z' };
 
 /** Field 22 of proc_pid_stat(5). */
@@ -75,12 +80,18 @@ test('is kept without heartbeats while an archive arrives, and lapses when that 
   await lock.release();
 });
 
+test('is lost when its script is ended on the host', async () => {
+  const lock = await takeLock(
+    edited((script) => script.replace('while word=', 'exit 143; while word=')),
+    info,
+  );
+  while (lock.lost() === undefined) await delay(10);
+  expect(lock.lost()).toMatchObject({ code: 'LOCK_LOST', message: expect.stringContaining('was ended there') });
+  await lock.release();
+});
+
 describe('while the package manager of an earlier run is at work', () => {
   let manager: ChildProcess;
-  const edited = (edit: (script: string) => string): Runner => ({
-    ...runner,
-    open: (script, options) => runner.open(edit(script), options),
-  });
   const patient = edited((script) => script.replace('timeout "$GIVE_UP"', 'timeout 60'));
   beforeEach(async () => {
     mkdirSync(join(root, 'run'));
@@ -98,6 +109,11 @@ describe('while the package manager of an earlier run is at work', () => {
     const stop = new AbortController();
     await expect(takeLock(patient, info, { stop: stop.signal, onWait: () => stop.abort() })).rejects.toMatchObject({ code: 'ABORTED' });
     expect(existsSync(join(root, 'run/holder'))).toBe(false);
+  });
+
+  test('and the operator is not heard of, the lock has lapsed', async () => {
+    const deaf = edited((script) => script.replace('s_next_word >/dev/null', 'false'));
+    await expect(takeLock(deaf, info)).rejects.toMatchObject({ code: 'LOCK_LOST' });
   });
 
   test('for too long, the hint is about that', async () => {
