@@ -177,12 +177,12 @@ export async function prepareDemo() {
 
 async function requireMirror() {
   const { requireRoot } = await import('../dist/src/lab/prerequisites.js');
-  const { debianSources } = await import('../dist/src/lab/sources.js');
+  const { labSources } = await import('../dist/src/lab/sources.js');
   requireRoot();
-  await debianSources().catch(() => {
+  await labSources().catch(() => {
     // apt names no source whose lists it has never fetched.
     updateLists();
-    return debianSources();
+    return labSources();
   });
 }
 

@@ -7,10 +7,10 @@ import { run } from './command.ts';
 import { removeTree, writeForAll } from './fs.ts';
 import { unlessBusy, withLock } from './lock.ts';
 import { imageRoot } from './paths.ts';
-import { debianSources, parseAptOptions, rewriteSources } from './sources.ts';
+import { labSources, parseAptOptions, rewriteSources } from './sources.ts';
 
 /** Raised when what `finish` does changes, so that old images are not taken for new ones. */
-const recipe = 8;
+const recipe = 9;
 
 const partialSuffix = '.partial';
 
@@ -33,7 +33,7 @@ const vmPackages = ['linux-image-amd64', 'udev', 'haproxy', 'conntrack', 'nftabl
  * It is shared by hosts as the lower layer of their overlay and never written again.
  */
 export async function image({ release, vm = false }: ImageKind, onProgress: (text: string) => void): Promise<string> {
-  const sources = rewriteSources(await debianSources(), release);
+  const sources = rewriteSources(await labSources(), release);
   const include = vm ? [...packages, ...vmPackages] : packages;
   const what = vm ? `${release} for virtual machines` : release;
   const key = sha256Of(JSON.stringify({ recipe, packages: include, release, sources })).slice(0, 12);

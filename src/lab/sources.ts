@@ -12,13 +12,14 @@ export interface AptSource {
   components: readonly string[];
 }
 
-/**
- * The mirror in SLIPWAY_LAB_MIRROR, or else the Debian archives among this machine's own apt sources, as apt itself reads them; LAB_NO_MIRROR when there are none.
- * The answer of apt is kept in the file `memory`.
- */
-export async function debianSources(memory = join(imageRoot(), 'sources.json')): Promise<AptSource[]> {
+/** What hosts of labs are made from: the mirror in SLIPWAY_LAB_MIRROR, or else as `debianSources`. */
+export async function labSources(): Promise<AptSource[]> {
   const uri = process.env['SLIPWAY_LAB_MIRROR'];
-  if (uri) return [{ uri, suite: 'stable', components: ['main'] }];
+  return uri ? [{ uri, suite: 'stable', components: ['main'] }] : debianSources(join(imageRoot(), 'sources.json'));
+}
+
+/** The Debian archives among this machine's own apt sources, as apt itself reads them; LAB_NO_MIRROR when there are none. The answer is kept in the file `memory`. */
+export async function debianSources(memory: string): Promise<AptSource[]> {
   // apt takes most of a second to say what changes once a year.
   const stamp = await stampOfApt();
   const remembered = await readFile(memory, 'utf8').then(

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { debianSources, parseAptOptions, parseTargets, rewriteSources } from '../../../src/lab/sources.ts';
+import { labSources, parseAptOptions, parseTargets, rewriteSources } from '../../../src/lab/sources.ts';
 
 const targets = `http://mirror.example/debian/|bookworm|main|Debian
 http://mirror.example/debian/|bookworm|main|Debian
@@ -62,7 +62,7 @@ DPkg::Post-Invoke:: "rm -f /var/cache/apt/*.bin";
 test('a mirror that is named is taken without asking apt', async () => {
   process.env['SLIPWAY_LAB_MIRROR'] = 'http://mirror.example/debian/';
   try {
-    expect(rewriteSources(await debianSources('/dev/null/never'), 'trixie')).toEqual(['deb http://mirror.example/debian trixie main']);
+    expect(rewriteSources(await labSources(), 'trixie')).toEqual(['deb http://mirror.example/debian trixie main']);
   } finally {
     delete process.env['SLIPWAY_LAB_MIRROR'];
   }
