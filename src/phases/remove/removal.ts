@@ -2,7 +2,7 @@ import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import { waiting, type StepId } from '../../engine/step.ts';
 import { knownMembers, peerUrl, type KnownMembers, type Member } from '../../view/members.ts';
-import { plannedHosts, wasRead, type Context } from '../context/context.ts';
+import { oncePerContext, plannedHosts, wasRead, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
 import { removalStep, type RemovalPart } from '../steps/step-ids.ts';
 
@@ -18,13 +18,17 @@ export interface Removal {
 /** What the observer does for a host that leaves; nothing is planned of it that is done already. */
 export const stepOf = (context: Context, what: RemovalPart, host: Host): StepId => removalStep(observerOf(context)!, what, host);
 
-export const staying = (context: Context): Host[] => context.cluster.hosts.filter((host) => !plannedHosts(context).includes(host));
+export function staying(context: Context): Host[] {
+  const leaving = new Set(plannedHosts(context));
+  return context.cluster.hosts.filter((host) => !leaving.has(host));
+}
+
 /** The same with the cluster that is left. */
 export const afterwards = (context: Context): Context => ({ ...context, cluster: { ...context.cluster, hosts: staying(context) } });
 export const reached = (context: Context): Host[] => staying(context).filter((host) => wasRead(context, host));
 
 /** The members of etcd as a control plane that stays lists them: it is one of those that takes a member out. */
-export const listedMembers = (context: Context): KnownMembers | undefined => knownMembers(afterwards(context));
+export const listedMembers = oncePerContext((context): KnownMembers | undefined => knownMembers(afterwards(context)));
 
 /** What a host is to etcd, whatever roles its line has. One that has never started has no name yet. */
 export const memberOf = (context: Context, host: Host): Member | undefined =>
