@@ -52,17 +52,19 @@ export const warnOfLiving =
       });
   };
 
-/** Backups stay on a host that is given back, where nobody looks for them. */
+/** Backups stay on a host that is given back, where nobody looks for them; those of a dead one are gone. */
 export function warnOfLastBackup(context: Context, { emit }: Pick<OpenCluster, 'emit'>): void {
+  if (!context.cluster.backup?.to.every((place) => place === LOCAL_BACKUPS)) return;
   const { last } = backupsFrom(context);
-  const isOnlyThere = context.cluster.backup?.to.every((place) => place === LOCAL_BACKUPS);
-  if (!isOnlyThere || !last || !context.limit?.includes(last.host)) return;
-  emit({
-    code: 'warning',
-    host: last.host,
-    message: `the last scheduled backup is only there, and leaves the cluster with it: ${last.path}`,
-    hint: 'copy it from there, or make another one: slipway backup',
-  });
+  for (const host of plannedHosts(context).filter(isEtcdMember)) {
+    const warn = (message: string, hint: string): void => emit({ code: 'warning', host: host.name, message, hint });
+    if (!wasRead(context, host)) warn('the scheduled backups that it has made are only there', 'make another one: slipway backup');
+    else if (last?.host === host.name)
+      warn(
+        `the last scheduled backup is only there, and leaves the cluster with it: ${last.path}`,
+        'copy it from there, or make another one: slipway backup',
+      );
+  }
 }
 
 /**

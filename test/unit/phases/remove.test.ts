@@ -232,7 +232,7 @@ describe('a removal of which member and node are gone already', () => {
 });
 
 test('a host that has the only copy of the last backup is warned of', () => {
-  const warned = (leaving: string, to: string): unknown[] => {
+  const warned = (leaving: string, to: string, read?: Pick<Context, 'facts'>): unknown[] => {
     const events: unknown[] = [];
     const { backup } = contextOf(
       `  backup: { to: [${to}], recipients: [age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj] }`,
@@ -242,9 +242,13 @@ test('a host that has the only copy of the last backup is warned of', () => {
       ['w-2', { name: 'backup' }],
       () => 'success 9 9 /var/backups/slipway/a',
     );
-    warnOfLastBackup({ ...context, cluster: { ...context.cluster, backup: backup! } }, { emit: (event) => void events.push(event) });
+    warnOfLastBackup(
+      { ...context, ...read, cluster: { ...context.cluster, backup: backup! } },
+      { emit: (event) => void events.push(event) },
+    );
     return events;
   };
   expect(warned('w-2', '/var/backups/slipway')).toMatchObject([{ code: 'warning', host: 'w-2' }]);
+  expect(warned('w-1', '/var/backups/slipway', { facts: {} })).toMatchObject([{ code: 'warning', host: 'w-1' }]);
   expect([warned('w-1', '/var/backups/slipway'), warned('w-2', '/var/backups/slipway, /mnt/backups')]).toEqual([[], []]);
 });
