@@ -58,7 +58,7 @@ export function autoSource({ release, go, obstacle, onWarning }: AutoOptions): S
     identify: (wanted, signal) => go.identify(wanted, signal),
     async fetch(wanted, options) {
       const why = await answer;
-      if (!why) return go.fetch(wanted, options);
+      if (!why) return go.fetch(wanted, options).catch(orReleases);
       // Whatever the obstacle is: a proxy that refuses the sites, or has certificates of its own, may well serve Go modules.
       onWarning?.({ message: `building from Go modules, which can take 20 minutes, because ${why.message}`, hint: why.hint ?? '' });
       return orExplain(go.fetch(wanted, options), why);
@@ -84,6 +84,18 @@ function divided(choose: (wanted: Wanted) => Promise<Source>): Source {
         );
     },
   };
+}
+
+/** Where nothing but the lock speaks for a build. */
+function orReleases(error: unknown): never {
+  if (!isSlipwayError(error) || error.code !== 'ARTIFACT_TOOL_MISSING') throw error;
+  throw new SlipwayError(`${error.message}, and cluster.lock is of builds from Go modules`, {
+    code: error.code,
+    category: error.category,
+    evidence: error.evidence,
+    hint: `${error.hint} Or change over to releases, which replaces the binaries on all hosts: SLIPWAY_ARTIFACTS_SOURCE=release slipway artifacts lock`,
+    cause: error,
+  });
 }
 
 /** Without a network and without Go, the missing Go is only half of the story. */

@@ -9,7 +9,7 @@ import { contentDigest } from './digest.ts';
 import { cacheError } from './files.ts';
 import { checkAgainstLock, emptyLock, lockedIn, mergeLock, readLock, requireLocked, writeLock } from './lock-file.ts';
 import { withMutex } from './mutex.ts';
-import type { Fetched, Source, WaitOptions, Wanted } from './source.ts';
+import type { Fetched, Identity, Source, WaitOptions, Wanted } from './source.ts';
 import type { Archive, Artefact, Lock, LockedArtefact } from './types.ts';
 
 export interface StoreOptions {
@@ -36,8 +36,8 @@ export interface Store {
   /** What is in the cache of an artefact, whole, whichever source it came from, and without asking one; what is locked comes first. */
   here(artefact: Artefact): Promise<LockedArtefact | undefined>;
   /**
-   * Compares what is locked with what the cache has, without asking a source. Returns what is locked and not here. Throws ARTIFACT_LOCK_MISMATCH,
-   * ARTIFACT_LOCK_INVALID.
+   * Compares what is locked with what the cache has; a site is asked only for what it has given against the lock before. Returns what is locked and not
+   * here. Throws like `resolve`.
    */
   compare(artefacts: readonly Artefact[]): Promise<Artefact[]>;
   /**
@@ -57,7 +57,7 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
   // zstd uses all cores by itself, gzip one.
   const turn = { zstd: pLimit(1), gzip: pLimit(availableParallelism()) };
 
-  return {
+  const store: Store = {
     known: guarded(async (artefacts: readonly Artefact[]) => {
       const lock = await currentLock();
       return Promise.all(
@@ -77,7 +77,10 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
       const wanted = artefacts.map((artefact): Wanted => ({ artefact, locked: lockedIn(lock, artefact) })).filter(({ locked }) => locked);
       const found = await lookFor(wanted);
       if (lockPath) checkAgainstLock(lock, [...found.values()], lockPath);
-      return wanted.map(({ artefact }) => artefact).filter((artefact) => !found.has(artefact));
+      const missing = wanted.filter(({ artefact }) => !found.has(artefact));
+      const disputed = await disputedAmong(missing);
+      if (disputed.size > 0) await store.resolve([...disputed.keys()], { lock: 'leave' });
+      return missing.map(({ artefact }) => artefact).filter((artefact) => !disputed.has(artefact));
     }),
 
     resolve: guarded(async (artefacts: readonly Artefact[], options: ResolveOptions = {}) => {
@@ -95,7 +98,9 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
       const missing = wanted.filter(({ artefact }) => !found.has(artefact));
       if (missing.length > 0)
         await fetch(missing, found, options).catch(async (error: unknown) => {
-          if (isSlipwayError(error) && error.code === 'ARTIFACT_SOURCE_UNREACHABLE') await refuseLastAnswers(missing, lock);
+          // Where a site cannot be asked again, its last answer counts.
+          if (lockPath && isSlipwayError(error) && error.code === 'ARTIFACT_SOURCE_UNREACHABLE')
+            checkAgainstLock(lock, [...(await disputedAmong(missing)).values()], lockPath);
           throw error;
         });
 
@@ -122,6 +127,7 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
       return promise;
     }),
   };
+  return store;
 
   async function currentLock(): Promise<Lock> {
     return lockPath ? readLock(lockPath) : emptyLock;
@@ -146,22 +152,19 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
   async function inCache(wanted: Wanted): Promise<LockedArtefact | undefined> {
     const identity = await source.identify(wanted);
     const entry = await cache.lookUp(wanted.artefact, identity);
-    // A site may have been mended since. Whatever else contradicts the lock would only come out the same again, a build after twenty minutes.
-    if (!entry || (identity.unpinned && contradicts(entry, wanted))) return undefined;
+    if (!entry || isDisputed(entry, identity, wanted)) return undefined;
     return hasFiles(entry, wanted.artefact) && (await isComplete(entry)) ? entry : undefined;
   }
 
-  /** Where the source cannot be asked again, its last answer counts. Throws ARTIFACT_LOCK_MISMATCH. */
-  async function refuseLastAnswers(missing: readonly Wanted[], lock: Lock): Promise<void> {
-    const lastAnswer = async (order: Wanted): Promise<LockedArtefact | undefined> =>
-      cache.lookUp(order.artefact, await source.identify(order));
-    const answers = await Promise.all(missing.map((order) => lastAnswer(order).catch(ignoreMissingTool)));
-    if (lockPath)
-      checkAgainstLock(
-        lock,
-        answers.flatMap((answer) => answer ?? []),
-        lockPath,
-      );
+  /** What sites have given last, where that is not what is locked. */
+  async function disputedAmong(wanted: readonly Wanted[]): Promise<Map<Artefact, LockedArtefact>> {
+    const disputed = new Map<Artefact, LockedArtefact>();
+    for (const order of wanted) {
+      const identity = await source.identify(order).catch(ignoreMissingTool);
+      const entry = identity && (await cache.lookUp(order.artefact, identity));
+      if (entry && isDisputed(entry, identity, order)) disputed.set(order.artefact, entry);
+    }
+    return disputed;
   }
 
   async function isComplete(locked: LockedArtefact): Promise<boolean> {
@@ -261,9 +264,10 @@ function ignoreMissingTool(error: unknown): undefined {
   throw error;
 }
 
-function contradicts({ files }: LockedArtefact, { locked, former }: Wanted): boolean {
+/** A site may have been mended since. Whatever else contradicts the lock would only come out the same again, a build after twenty minutes. */
+function isDisputed({ files }: LockedArtefact, { unpinned }: Identity, { locked, former }: Wanted): boolean {
   const known = locked ?? former;
-  return known !== undefined && contentDigest(known.files) !== contentDigest(files);
+  return unpinned === true && known !== undefined && contentDigest(known.files) !== contentDigest(files);
 }
 
 function hasFiles(locked: LockedArtefact, { files }: Artefact): boolean {

@@ -274,12 +274,16 @@ describe('what only the lock has a digest of', () => {
     });
 
     test.each(['extend', 'replace'] as const)('is asked for again (%s)', async (lock) => {
-      expect(await withLock('second').compare([etcd])).toEqual([etcd]);
       expect(await withLock('second').resolve([etcd], { lock })).toEqual(locked);
+    });
+
+    test('is asked for again by a comparison, which is all that a plan makes', async () => {
+      expect(await withLock('second').compare([etcd])).toEqual([]);
     });
 
     test('is still refused, and not locked, while the mirror cannot be asked', async () => {
       server.intercept = (_, response) => Boolean(response.writeHead(503).end());
+      await expect(withLock('second').compare([etcd])).rejects.toMatchObject(mismatch);
       await expect(withLock('second').resolve([etcd])).rejects.toMatchObject(mismatch);
       await expect(withLock('second').resolve([etcd], { lock: 'replace' })).rejects.toMatchObject({ code: 'ARTIFACT_SOURCE_UNREACHABLE' });
     });
