@@ -33,6 +33,8 @@ const keyBody = [
  */
 const shapes: readonly RegExp[] = [
   new RegExp(`()(-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----${keyBody})`, 'g'),
+  // Private keys of age, which are easily given where the name of their file belongs.
+  /()(AGE-SECRET-KEY-(?:PQ-)?1[A-Z0-9]{16,})/gi,
   // JSON Web Tokens: service accounts, OIDC.
   /()((?<![\w-])[\w-]+\.eyJ[\w-]{8,}\.[\w-]*)/g,
   // Bootstrap tokens (bootstrap.kubernetes.io: 6 characters, a dot, 16 characters).
@@ -43,6 +45,8 @@ const shapes: readonly RegExp[] = [
   /(\b(?:client-key-data|clientKeyData|token|password|passwd|passphrase|secret|secretbox|aescbc|private[-_]?key|api[-_]?key|access[-_]?key)["']?[ \t]*[:=][ \t]*)("(?:[^"\\\n]|\\.)+"|'[^'\n]+'|[^\s"',;&{}[\]]+)/gi,
   // Credentials in a URL.
   /(:\/\/[^\s:/?#@"<>]*:)([^\s/?#"<>]+)(?=@)/g,
+  // A token in the place of the user.
+  /(\bhttps?:\/\/)([^\s:/?#@"<>]+)(?=@)/g,
 ];
 
 /** Base64 of PEM, as kubeconfigs and Secrets hold it; certificates are public, so the text inside decides. */

@@ -85,6 +85,8 @@ describe('what looks like a secret', () => {
     ['a JSON field', '{"token":"abc","name":"x"}', '{"token":***,"name":"x"}'],
     ['a flag', '--token=abc --name=x', '--token=*** --name=x'],
     ['an encryption key', '        - name: key1\n          secret: c2VjcmV0c2VjcmV0\n', '        - name: key1\n          secret: ***\n'],
+    ['a private key of age', `open 'AGE-SECRET-KEY-1${'Q7'.repeat(29)}'`, "open '***'"],
+    ['a token in a URL', 'https://ghp_abc@host/path', 'https://***@host/path'],
     ['a password in a URL', 'https://user:pass@host/path', 'https://user:***@host/path'],
   ])('%s is removed', (_name, text, expected) => {
     expect(redactor.redact(text)).toBe(expected);
@@ -95,6 +97,7 @@ describe('what looks like a secret', () => {
     ['a public key', '-----BEGIN PUBLIC KEY-----\nMFkw\n-----END PUBLIC KEY-----'],
     ['a YAML map under such a name', 'secret:\n  name: x'],
     ['a field whose name only begins like one', 'secretName: x, tokenReview: y'],
+    ['a login', 'ssh://admin@host, and https://host/image@sha256:ab'],
     ['a time of day', 'at 10:20:30 on host cp-1:6443'],
   ])('%s stays', (_name, text) => {
     expect(redactor.redact(text)).toBe(text);
