@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { isAbort, isSlipwayError, isSystemError, messageOf, SlipwayError, type SlipwayErrors, type Where } from '../../base/errors.ts';
+import { isAbort, isSlipwayError, isSystemError, messageOf, SlipwayError, type SlipwayErrors } from '../../base/errors.ts';
+import { redact } from '../../base/secrets.ts';
 import { exitCodeOf } from './exit-code.ts';
 import type { Paint } from '../style.ts';
 import { continued } from '../writer.ts';
@@ -56,7 +57,7 @@ function one(error: SlipwayError, hosts: readonly string[], { paint, columns }: 
         ? `${host}: `
         : '';
   const lines = [`${paint('red', 'error')} ${position}${named}${continued(error.message)} ${paint('dim', `[${error.code}]`)}`];
-  lines.push(...excerpt(error.where, Math.min(WIDEST, columns - margin.length)).map((text) => paint('dim', `${margin}${text}`)));
+  lines.push(...excerpt(error, Math.min(WIDEST, columns - margin.length)).map((text) => paint('dim', `${margin}${text}`)));
   if (error.evidence) lines.push(...error.evidence.split('\n').map((text) => paint('dim', `${margin}${text}`)));
   if (error.hint) lines.push(`  ${paint('cyan', 'next:')} ${continued(error.hint)}`);
   return lines.join('\n');
@@ -66,12 +67,17 @@ function one(error: SlipwayError, hosts: readonly string[], { paint, columns }: 
 const WIDEST = 100;
 const margin = '    | ';
 
-/** The line that an error is about, and below it a mark where it begins. Nothing where the file is another one by now, or none. */
-function excerpt({ file, line, column = 1 }: Where, room: number): string[] {
-  if (file === undefined || line === undefined) return [];
+/**
+ * The line that an error is about, and below it a mark where it begins. Nothing where the file is another one by now, or none; nor of a manifest, of which
+ * any line may be a secret.
+ */
+function excerpt({ code, where: { file, line, column = 1 } }: SlipwayError, room: number): string[] {
+  if (file === undefined || line === undefined || code === 'MANIFEST_INVALID') return [];
   try {
     const text = readFileSync(file, 'utf8').split(/\r?\n/)[line - 1];
     if (text === undefined || text.trim() === '') return [];
+    // What is left of a secret in a part of the line is not known for one.
+    if (text.length > room && redact(text) !== text) return [];
     const from = Math.max(0, Math.min(column - Math.trunc(room / 2), text.length - room));
     return [text.slice(from, from + room).replaceAll('\t', ' '), `${' '.repeat(column - 1 - from)}^`];
   } catch {
