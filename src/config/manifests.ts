@@ -1,5 +1,5 @@
 import { type Document, LineCounter, parseAllDocuments } from 'yaml';
-import { SlipwayError, SlipwayErrors, type Where } from '../base/errors.ts';
+import { messageOf, SlipwayError, SlipwayErrors, type Where } from '../base/errors.ts';
 import { show, valueAt } from './issues.ts';
 
 /** What tells an object from every other one. */
@@ -97,15 +97,26 @@ function objectsIn({ path, text }: ManifestFile): (Fault | Found)[] {
   };
   // YAML 1.1, as kubectl reads it: a name such as `on` is no text there.
   const documents = parseAllDocuments(text, { lineCounter, merge: true, version: '1.1', prettyErrors: false, logLevel: 'error' });
-  return [...documents].flatMap((document) => {
+  return [...documents].flatMap((document): (Fault | Found)[] => {
     const [error] = document.errors;
-    if (error) return [{ where: at(error.pos[0]), message: `cannot be read as YAML: ${error.message}` }];
+    if (error) return [unreadable(error, at(error.pos[0]))];
     if (document.contents === null) return [];
     const where = at(document.contents.range[0]);
-    const value = plain(document);
+    let value: unknown;
+    try {
+      value = plain(document);
+    } catch (cause) {
+      return [unreadable(cause, where)];
+    }
     if (value === null || value === undefined) return [];
     return objectsOf(value).map((one) => identify(one, where));
   });
+}
+
+/** Without what the parser quotes: a password that begins with * | > or ! is what it stumbles over. */
+function unreadable(error: unknown, where: Where): Fault {
+  const words = messageOf(error).replace(/(?<=\S): .*|(?<=escape sequence) .*| !\S+/gs, '');
+  return { where, message: `cannot be read as YAML: ${words}` };
 }
 
 function plain(document: Document.Parsed): unknown {
@@ -121,7 +132,8 @@ function objectsOf(value: unknown): unknown[] {
 
 function identify(value: unknown, where: Where): Fault | Found {
   const fault = (message: string, hint?: string): Fault => ({ where, message, ...(hint === undefined ? {} : { hint }) });
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) return fault(`${show(value)} is no Kubernetes object`);
+  if (typeof value !== 'object' || value === null || Array.isArray(value))
+    return fault(`${typeof value === 'object' ? show(value) : 'a single value'} is no Kubernetes object`);
   const text = (...path: string[]): string | undefined => {
     const field = valueAt(value, path);
     return typeof field === 'string' && field !== '' ? field : undefined;

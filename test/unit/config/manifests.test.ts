@@ -57,7 +57,7 @@ describe('manifests', () => {
       ['a.yaml:5:1 the object has no apiVersion | Write it as text, such as apps/v1.'],
     ],
     ['apiVersion: v1\nmetadata: { name: b }\n', ['a.yaml:1:1 the object has no kind | Write it as text, such as Deployment.']],
-    ['just words\n', ['a.yaml:1:1 "just words" is no Kubernetes object']],
+    ['just words\n', ['a.yaml:1:1 a single value is no Kubernetes object']],
     ['\n\n- a\n', ['a.yaml:3:1 a list is no Kubernetes object']],
     [
       'apiVersion: v1\nkind: Pod\nmetadata: {}\n',
@@ -74,6 +74,15 @@ describe('manifests', () => {
   ])('with a mistake are refused with its position: %j', (text, expected) => {
     expect(problems(text)).toEqual(expected);
   });
+
+  test.each(['*hunter22', '|hunter22', '| hunter22', '!a!hunter22', '!hunter22!', '"a\\Uhunter22"'])(
+    'are refused without the value that cannot be read: %s',
+    (value) => {
+      const found = problems(`${configMap('a')}data:\n  db: ${value}\n`);
+      expect(found).toEqual([expect.stringContaining('cannot be read as YAML')]);
+      expect(found[0]).not.toContain('hunter');
+    },
+  );
 
   test('are refused with all their mistakes at once', () => {
     expect(problems(configMap('a'), `kind: A\n---\nkind: B\n---\n${configMap('a', ', namespace: default')}`)).toEqual([
