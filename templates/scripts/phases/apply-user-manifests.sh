@@ -2,10 +2,14 @@
 # is that of all. The record names an object before it is made, and forgets it only after it was deleted: an interruption leaves nothing that nobody knows of.
 
 head -c "$BYTES" >"$s_f"
+# The API server and kubectl quote a value of the wrong type, which may be a secret, and of several lines: what they say ends before the first one.
+s_unquoted() {
+  sed -e 's/, got &.*//' -e 's/\(invalid map key\): .*/\1/' -e 's/\(cannot decode !![a-z]*\) .*/\1/' -e 't cut' -e b -e ':cut' -e q
+}
 s_apply() {
   $KUBECTL -n kube-system get configmap "$RECORD" --ignore-not-found -o go-template='{{with .data}}{{.objects}}{{end}}' >"$s_f.before" || return
   { cat "$s_f.before"; printf '%s\n' "$WANTED"; } | grep '^{' | sort -u >"$s_f.all"
   s_record '' "$s_f.all" || return
-  $APPLY -f "$s_f" || return
+  $APPLY -f "$s_f" >/dev/null 2>"$s_f.said" || { s_unquoted <"$s_f.said"; return 1; }
   s_record "$DIGEST" "$s_f.all"
 }

@@ -1,9 +1,13 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { sha256Of } from '../../../src/base/digest.ts';
+import { KUBECTL } from '../../../src/components/topology.ts';
 import { parseManifests } from '../../../src/config/manifests.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
-import { emptyState, type HostState } from '../../../src/engine/state.ts';
+import { emptyState, RUN, type HostState } from '../../../src/engine/state.ts';
 import type { ScriptAction, Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { userManifests } from '../../../src/phases/user-manifests.ts';
@@ -125,6 +129,30 @@ describe('manifests of the cluster file', () => {
   test('are left alone where they were not read, and where the control plane is outside of the limit', () => {
     expect(planned(contextOf(), recorded('ConfigMap', 'plain'))).toEqual([]);
     expect(planned({ ...context, limit: ['w-1'] })).toEqual([]);
+  });
+
+  // As Kubernetes 1.37 says it.
+  const typed = 'Error from server: failed to create typed patch object (default/a; /v1, Kind=Secret): .stringData';
+  const parsing = 'error: error parsing a.yaml: error converting YAML to JSON: yaml:';
+  test.each([
+    [`${typed}.pin: expected string`, ', got &value.valueUnstructured{Value:48151623}'],
+    [`${typed}: expected map`, ', got &{a=b\nc=hunter22}'],
+    [`${parsing} invalid map key`, ': map[interface {}]interface {}{"hunter22":interface {}(nil)}'],
+    [`${parsing} cannot decode !!str`, ' `hunter22` as a !!int'],
+    ['The Secret "a" is invalid: one\nThe Secret "b" is invalid: two', ''],
+  ])('are refused without the value that is quoted: %s', async (words, quoted) => {
+    const directory = await mkdtemp(join(tmpdir(), 'slipway-manifests-'));
+    const kubectl = `kubectl() { case $* in *' -f /'*) printf '%s\\n' "$SAID" >&2; return 1 ;; *' -f -') cat ;; esac; }\n`;
+    const script = (planned(context)[0]!.action as ScriptAction).script.replaceAll(KUBECTL, 'kubectl').replaceAll(RUN, directory);
+    const { all, exitCode } = await execa('sh', ['-c', kubectl + script], {
+      input: wanted.text,
+      env: { SAID: words + quoted },
+      all: true,
+      reject: false,
+    });
+    await rm(directory, { recursive: true });
+    expect(exitCode).toBe(1);
+    expect(all.slice(-words.length)).toBe(words);
   });
 
   test('become scripts that a POSIX shell can read', async () => {
