@@ -53,6 +53,8 @@ export async function openPackages(request: PackagesRequest): Promise<Packages> 
     for (const directory of ['lists/partial', 'cache/archives/partial']) await mkdir(join(root, directory), { recursive: true });
     await writeFile(join(root, 'status'), '');
     await writeFile(join(root, 'sources.list'), `${sources.map(withKeyring).join('\n')}\n`);
+    // Not among the arguments, which every user of this machine can read: a proxy may have a password.
+    await writeFile(join(root, 'apt.conf'), ['Acquire::Retries "3"', ...request.options].map((option) => `${option};\n`).join(''));
     const apt = aptIn(root, request);
     await apt(['update']);
     const closure = async (wanted: readonly string[]): Promise<Deb[]> =>
@@ -104,7 +106,7 @@ function downloads(apt: Apt, { debs, recipe, from }: { debs: readonly Deb[]; rec
   };
 }
 
-function aptIn(root: string, { system, arch, options, signal }: PackagesRequest): Apt {
+function aptIn(root: string, { system, arch, signal }: PackagesRequest): Apt {
   const settings = [
     `Dir::Etc::sourcelist=${root}/sources.list`,
     'Dir::Etc::sourceparts=/dev/null',
@@ -117,12 +119,10 @@ function aptIn(root: string, { system, arch, options, signal }: PackagesRequest)
     // apt would rather download as a user who cannot write here.
     'APT::Sandbox::User=',
     'Acquire::Languages=none',
-    'Acquire::Retries=3',
     'Acquire::IndexTargets::deb::DEP-11::DefaultEnabled=false',
     'Debug::NoLocking=true',
-    ...options.map((option) => option.replace(/^(\S+) "(.*)"$/, '$1=$2')),
   ];
-  const flags = ['-q', '-y', ...settings.flatMap((setting) => ['-o', setting])];
+  const flags = ['-q', '-y', '-c', `${root}/apt.conf`, ...settings.flatMap((setting) => ['-o', setting])];
   return async (args, cwd = root) => {
     const result = await execa('apt-get', [...flags, ...args], {
       cwd,

@@ -1,6 +1,9 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { bundledSystems, codenameOf, packageFile, systemOf } from '../../../src/artifacts/package-names.ts';
-import { debsIn } from '../../../src/artifacts/packages.ts';
+import { debsIn, openPackages } from '../../../src/artifacts/packages.ts';
 import { declarations } from '../../../src/components/declare.ts';
 import { packagesFor } from '../../../src/components/packages.ts';
 import { osModule } from '../../../src/facts/os/index.ts';
@@ -20,6 +23,25 @@ The following NEW packages will be installed:
       ['login.defs', '1:4.17.4-2', 'login.defs.deb'],
       ['libstdc++6', '12.2.0-14', 'libstdc--6.deb'],
     ]);
+  });
+
+  test('are asked for without the password of a proxy on a command line', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'slipway-bin-'));
+    const tells = '#!/bin/sh\necho "$*"\nwhile [ $# -gt 0 ]; do [ "$1" != -c ] || cat "$2"; shift; done\nexit 1\n';
+    await writeFile(join(directory, 'apt-get'), tells, { mode: 0o755 });
+    const proxy = 'Acquire::http::Proxy "http://me:hunter22@proxy:3128"';
+    const path = process.env['PATH'];
+    process.env['PATH'] = `${directory}:${path}`;
+    try {
+      await expect(openPackages({ system: 'debian-12', arch: 'amd64', names: ['a'], sources: [], options: [proxy] })).rejects.toMatchObject(
+        {
+          evidence: expect.stringMatching(new RegExp(`^[^@]* update\\n[^@]*${proxy};$`)),
+        },
+      );
+    } finally {
+      process.env['PATH'] = path;
+      await rm(directory, { recursive: true });
+    }
   });
 
   test('are those of systems that we know how to give them to', () => {
