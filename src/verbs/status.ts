@@ -110,7 +110,8 @@ export async function status(open: OpenCluster, { drift }: { drift: boolean }): 
   return { report: { ...known, ok, problems, ...told, ...comparison }, problem, comparison };
 }
 
-const isInstalled = ({ hosts }: Known): boolean => hosts.some(({ units }) => units.some(({ active }) => active !== 'not installed'));
+const isInstalled = ({ hosts }: Pick<Known, 'hosts'>): boolean =>
+  hosts.some(({ units }) => units.some(({ active }) => active !== 'not installed'));
 
 /** What hosts have counts: the state directory knows what was issued, and nothing of what kubelets have renewed. */
 function withHeldCertificates(known: Known, answers: readonly Answer[]): Known {
@@ -153,6 +154,7 @@ function problemsOf(
     ...found.filter((one) => one.severity === 'error' && !causes.includes(one)),
     ...unknownIn(answers),
     ...found.filter(({ severity }) => severity === 'warning'),
+    ...lostPackages(known, context),
     ...(versions.running.length > 1 && !isTold
       ? [warned([], `it is between the versions ${versions.running.join(' and ')}`, `slipway upgrade --to ${newest!}`)]
       : []),
@@ -169,6 +171,24 @@ function problemsOf(
       : []),
     ...(backups?.failed ? [warned([backups.failed.host], 'the last scheduled backup failed', 'slipway verify tells more')] : []),
   ];
+}
+
+/** A package that was on a host before us may go with what it came for, as by apt autoremove. */
+function lostPackages({ hosts }: Known, context: Context): Problem[] {
+  const lost = context.cluster.hosts
+    .filter((_, i) => isInstalled({ hosts: [hosts[i]!] }))
+    .flatMap((host) =>
+      declarations(asFarAsKnown(context), host)
+        .flatMap(({ declaration: { packages = [] } }) => packages.flatMap(({ provides }) => provides))
+        .filter((command) => !context.states[host.name]!.commands.includes(command))
+        .map((command) => ({ host: host.name, command })),
+    );
+  return [...groupBy(lost, ({ command }) => command)].map(([command, where]) => ({
+    severity: 'warning',
+    hosts: where.map(({ host }) => host),
+    what: `${command} is not installed`,
+    next: 'slipway apply',
+  }));
 }
 
 const problemsIn = ({ findings = [] }: Answer): Problem[] =>

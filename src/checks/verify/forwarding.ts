@@ -35,7 +35,7 @@ function judgeForwarding(host: string, rules: string, { podCidr, mode }: { podCi
     return [
       failing(host, 'iptables does not tell the rules of FORWARD', {
         evidence: `${host}: ${rules.trim()}`,
-        hint: 'is iptables installed, and can it be run?',
+        hint: 'is iptables installed, and can it be run? slipway repair installs it where it is gone',
       }),
     ];
   if (mode === 'accept') return policy === 'ACCEPT' ? [] : [failing(host, `the policy of FORWARD is ${policy}, not ACCEPT`, { hint })];

@@ -87,6 +87,15 @@ test.each([
   expect(ways.map(({ next }) => next)).toEqual([expect.stringMatching(way)]);
 });
 
+test('a package that has gone from a host is named', async () => {
+  const context = running();
+  const state = context.states['w-1']!;
+  const states = { ...context.states, 'w-1': { ...state, commands: state.commands.filter((command) => command !== 'iptables') } };
+  expect((await problemsOf({ ...context, states })).filter(({ what }) => what.endsWith('is not installed'))).toEqual([
+    { severity: 'warning', hosts: ['w-1'], what: 'iptables is not installed', next: 'slipway apply' },
+  ]);
+});
+
 test('a lost quorum is named before all that goes with it, and a restore as the last way', async () => {
   const etcd = 'HTTP 503\n{"health":"false","reason":"RAFT NO LEADER"}\n@members\nError: context deadline exceeded\n@status';
   expect((await problemsOf(withUnread(running()), { etcd }))[0]).toMatchObject({
