@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { plannedHosts, wasRead, type Context } from '../phases/context/context.ts';
 import { changeNotes, readNotes, type Notes } from './notes.ts';
 
-const NAMES: Notes<string> = {
+export const NAMES: Notes<string> = {
   file: 'names.json',
   schema: z.record(z.string(), z.string()),
   says: 'which nodes the hosts without a name in the cluster file are, and slipway apply notes that again',

@@ -60,9 +60,14 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
     },
     record: async (gathered) => {
       await pipeline.record?.(gathered);
-      if (context !== undefined) await renewCopies(open, context);
+      const changed = context;
       context = undefined;
-      await note(gathered.context, pays);
+      // First, because the copies take the names along.
+      try {
+        await note(gathered.context, pays);
+      } finally {
+        if (changed !== undefined) await renewCopies(open, changed);
+      }
     },
   }).catch(async (error: unknown) => {
     // Why it failed is worth more than why that could not be noted.

@@ -15,6 +15,7 @@ import { clusterId, everyHost } from '../phases/context/gather.ts';
 import { ownIdentity } from '../phases/context/identity.ts';
 import { writePrivateFile } from '../pki/private-files.ts';
 import { INVENTORY } from '../pki/state-files.ts';
+import { NAMES, readNodeNames } from './node-names.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { lockPathOf } from './open/store.ts';
 
@@ -31,10 +32,12 @@ type Operator = Pick<OpenCluster, 'file' | 'state'>;
 /** Everything that a cluster needs and has on the operator's machine. */
 export async function keptByOperator({ file, state }: Operator): Promise<Member[]> {
   const clusterFile = resolve(file);
+  const names = await readNodeNames(state.directory);
   return [
     memberOf('cluster.yaml', await readClusterFile(clusterFile)),
     memberOf('cluster.lock', await readFile(lockPathOf(clusterFile))),
     ...[...(await state.files())].map(([name, bytes]) => memberOf(`state/${name}`, bytes)),
+    ...(Object.keys(names).length > 0 ? [memberOf(`state/${NAMES.file}`, JSON.stringify(names))] : []),
   ];
 }
 

@@ -25,7 +25,7 @@ describe('after a rollback, which leaves etcd at the newer minor,', () => {
     };
     const open = {
       file: join(directory, 'cluster.yaml'),
-      state: { files: async () => new Map() },
+      state: { directory: '/nowhere', files: async () => new Map() },
       gather: async () => ({ context }),
       runner: async () => ({ run }),
       emit: () => {},

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { parseCluster } from '../../../src/config/parse.ts';
 import { openState, stateDirectory } from '../../../src/pki/state.ts';
+import { readNodeNames } from '../../../src/verbs/node-names.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { pullState, type Pulled } from '../../../src/verbs/pull-state.ts';
 import { copyState } from '../../../src/verbs/state-copies.ts';
@@ -53,6 +54,7 @@ describe('copies of the state directory on the hosts', () => {
           }),
         ),
       pull: (): Promise<Pulled> => run((open) => pullState(open, async () => ({ identities: [identity] }))),
+      directory: stateDirectory(file, cluster.name),
       keeps: async (): Promise<string[]> => {
         const text = await readFile(join(stateDirectory(file, cluster.name), 'inventory.json'), 'utf8');
         return Object.keys((JSON.parse(text) as { secrets: object }).secrets);
@@ -83,6 +85,19 @@ describe('copies of the state directory on the hosts', () => {
     await bob.make('fourth');
     await expect(bob.pull()).rejects.toMatchObject({ code: 'STATE_DIVERGED' });
     expect(await bob.keeps()).toEqual(['first', 'fourth', 'second']);
+  });
+
+  test('say which nodes the hosts without a name are', async () => {
+    hosts = { 'cp-1': shellHost('cp-1', { root: join(root, 'named') }) };
+    const [eve, max] = [await operator('eve'), await operator('max')];
+    for (const name of ['w-1', 'w-2']) {
+      await eve.make(name);
+      await writeFile(join(root, 'eve', 'cluster.lock'), '{}\n');
+      await writeFile(join(eve.directory, 'names.json'), JSON.stringify({ 'node.example.com': name }));
+      await eve.push('cp-1');
+      await max.pull();
+      expect(await readNodeNames(max.directory)).toEqual({ 'node.example.com': name });
+    }
   });
 
   test('are pulled whatever version the cluster file has by now, and leave its lock alone; not so for another cluster', async () => {
