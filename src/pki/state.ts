@@ -104,6 +104,8 @@ export interface State {
   files(): Promise<Map<string, Buffer>>;
   /** Becomes what somebody else has made of it. Wherever this ends, the inventory fits what is there. */
   takeOver(files: ReadonlyMap<string, Buffer>): Promise<void>;
+  /** Makes the directory what it was when `files()` gave these. Only for what no host has got since. */
+  putBack(files: ReadonlyMap<string, Buffer>): Promise<void>;
   /** From now on private keys and secrets lie there only as the cipher writes them. `keyFile` is kept beside them, for whoever opens it next. */
   encrypt(keyFile: Buffer, cipher: Cipher): Promise<void>;
   /** The inverse. */
@@ -189,6 +191,14 @@ export async function openState(directory: string, options: StateOptions): Promi
     await writeStateFile(file, bytes, cipher).catch((error: unknown) => {
       throw unwritable(directory, error, 'failed');
     });
+  }
+
+  async function takeOver(files: ReadonlyMap<string, Buffer>): Promise<void> {
+    await locked();
+    for (const [name, bytes] of [...files].toSorted(([a], [b]) => Number(a === INVENTORY) - Number(b === INVENTORY))) {
+      await makePrivateDirectory(dirname(join(directory, name)));
+      await write(join(directory, name), bytes);
+    }
   }
 
   /** An inventory exists before any key does: a directory with keys and without an inventory has lost it. */
@@ -547,13 +557,16 @@ export async function openState(directory: string, options: StateOptions): Promi
     signingCertificate: (name) => authorityFile(name, 'crt'),
     authorityKey: (name) => authorityFile(name, 'key'),
     files: () => readStateFiles(directory, { cluster: options.cluster, cipher }),
-    takeOver: async (files) => {
-      await locked();
-      for (const [name, bytes] of [...files].toSorted(([a], [b]) => Number(a === INVENTORY) - Number(b === INVENTORY))) {
-        await makePrivateDirectory(dirname(join(directory, name)));
-        await write(join(directory, name), bytes);
-      }
-    },
+    takeOver,
+    putBack: (files) =>
+      inTurn(async () => {
+        const since = inventory;
+        await takeOver(files);
+        text = files.get(INVENTORY)!.toString();
+        inventory = parse(text);
+        signers.clear();
+        await removeUnnamed(since);
+      }),
     encrypt: async (keyFile, by) => {
       await ready();
       await write(join(directory, KEY_FILE), keyFile);

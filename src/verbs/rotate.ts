@@ -72,12 +72,22 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
 
   let agreed = false;
   let context: Context | undefined;
+  /** The state directory as it was, where a plan can only be made from a stage that nobody has agreed to yet. */
+  let untouched: ReadonlyMap<string, Buffer> | undefined;
+  const ask: Confirm = async (proposal) => {
+    let yes = false;
+    try {
+      return (yes = await confirm(proposal));
+    } finally {
+      if (!yes && untouched) await state.putBack(untouched);
+    }
+  };
   const run = (rotating: readonly Rotatable[]): Promise<Finish> => {
     const pipeline = applying(open, {
       playbook,
       rotating: new Set(rotating),
       // Who has agreed to the first stage has agreed to all.
-      confirm: async (proposal) => agreed || (await confirm(proposal)),
+      confirm: async (proposal) => agreed || (await ask(proposal)),
     });
     return runPipeline({ ...copyingFirst(open, pipeline), record: (gathered) => renewCopies(open, (context = gathered.context)) });
   };
@@ -92,7 +102,10 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
     const signer = (name: Rotatable): AuthorityRecord | undefined => (isSecret(name) ? undefined : state.inventory().authorities[name]);
     const ended = left.filter((name) => ['add', 'use'].includes(stage(name)) && (signer(name)?.notAfter ?? Infinity) <= Date.now());
     const fresh = ended.filter((name) => stage(name) === 'add');
-    if (fresh.length > 0) await advance(new Set(fresh), { state, context: (await open.gather()).context });
+    if (fresh.length > 0) {
+      untouched = await state.files();
+      await advance(new Set(fresh), { state, context: (await open.gather()).context });
+    }
     // Requests are made for the next one alone.
     const unasked = left.filter((name) => stage(name) === 'use' && signsElsewhere(signer(name)));
     const skipTo = async (next: readonly Rotatable[]): Promise<Finish> => {

@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
@@ -28,6 +28,7 @@ let lasts: number;
 let later: number;
 /** Of the authority that signs until the rotation goes on. */
 let lacksSignatures: boolean;
+let asks: boolean;
 
 /** All that a run does to the state directory, without hosts. */
 async function runPipeline(pipeline: VerbPipeline): Promise<unknown> {
@@ -35,6 +36,7 @@ async function runPipeline(pipeline: VerbPipeline): Promise<unknown> {
   const rotating = [...gathered.context.rotating!];
   runs.push(rotating.map((name) => `${stageOf(state.inventory(), name)} ${name}`).join(', '));
   if (rotating.length === 0 && lacksSignatures) throw unsigned(['cp-1/etcd-peer']);
+  if (asks && !(await pipeline.confirm({ steps: [] } as never, gathered))) return { kind: 'declined' };
   const makeShared = pipeline.operator(gathered).local['make-shared']!;
   if (rotating.length > 0) await makeShared({ authorities: [], documents: [], rotating }, undefined as never);
   if (lasts-- === 0) throw new Error('interrupted');
@@ -53,7 +55,7 @@ const { refuseDroppedKey } = await import('../../../src/verbs/restore.ts');
 
 function rotated(options: Partial<RotateOptions>, cluster = fresh.cluster): ReturnType<typeof rotate> {
   const gather = async (): Promise<{ context: Context }> => ({ context: { ...fresh, inventory: state.inventory(), now: Date.now() } });
-  const open = { cluster, state, gather, locate: () => ({}), emit: () => {} } as unknown as OpenCluster;
+  const open = { cluster, file: join(root, 'cluster.yaml'), state, gather, locate: () => ({}), emit: () => {} } as unknown as OpenCluster;
   runs = [];
   return rotate(open, { names: [], among: rotatedSecrets, confirm: async () => true, ...options });
 }
@@ -74,7 +76,7 @@ const generationOf = (name: Rotatable): number => state.inventory().secrets[name
 
 beforeEach(async () => {
   const now = Date.now();
-  [later, lasts, lacksSignatures] = [0, Infinity, false];
+  [later, lasts, lacksSignatures, asks] = [0, Infinity, false, false];
   jest.spyOn(Date, 'now').mockImplementation(() => now + later);
   root = await mkdtemp(join(tmpdir(), 'slipway-rotate-'));
   state = await openState(join(root, 'state'), { cluster: 'c' });
@@ -162,6 +164,18 @@ describe('an authority is replaced without a certificate of its own', () => {
     await rotated(options);
     expect(runs).toEqual(['use etcd', 'drop etcd']);
     expect(state.inventory().authorities.etcd).not.toHaveProperty('bridgeSha256');
+  });
+
+  test.each([
+    ['says no', async () => false],
+    ['cannot be asked', () => Promise.reject(new Error('no terminal'))],
+  ])('but not when the operator %s', async (_, confirm) => {
+    await state.secretDocument('etcd-client-ca.crt', () => 'of before');
+    const kept = async (): Promise<unknown> => [await state.files(), (await readdir(state.directory, { recursive: true })).sort()];
+    const before = await kept();
+    [later, asks] = [3651 * 24 * HOUR, true];
+    await rotated({ ...options, confirm }).catch((error: Error) => expect(error.message).toBe('no terminal'));
+    expect([runs, await kept(), stageOf(state.inventory(), 'etcd')]).toEqual([['use etcd'], before, 'add']);
   });
 
   test('when it signs elsewhere, and is not asked any more', async () => {
