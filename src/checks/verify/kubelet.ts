@@ -1,11 +1,34 @@
+import { containerdPlace, CTR } from '../../components/containerd.ts';
 import { isNode } from '../../components/topology.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
-import { count, verdict, type VerifyCheck } from './verify.ts';
+import { count, failing, verdict, type CheckContext, type VerifyCheck, type VerifyFinding } from './verify.ts';
+
+const SILENT = '@containerd is silent';
+
+/** Behind the health probe, with what is left of its patience. A kubelet says that it is well while its runtime hangs, and its node is Ready for a while. */
+const RUNTIME_PROBE = `until timeout -s KILL 4 ${CTR} version >/dev/null 2>&1; do
+  [ "$(date +%s)" -lt "$s_end" ] || { echo '${SILENT}'; break; }
+  sleep 0.3
+done`;
 
 export const kubelet: VerifyCheck = {
   id: 'kubelet',
   title: 'Every kubelet is well',
   covers: isNode,
-  probe: (host, context) => healthProbe(context, { host, component: 'kubelet' }),
-  run: (context) => verdict(healthFindings(context, 'kubelet'), { message: count(asked(context).length, 'kubelet') }),
+  probe(host, context) {
+    const health = healthProbe(context, { host, component: 'kubelet' });
+    return health && `${health}\n${RUNTIME_PROBE}`;
+  },
+  run: (context) =>
+    verdict([...runtimeFindings(context), ...healthFindings(context, 'kubelet')], { message: count(asked(context).length, 'kubelet') }),
 };
+
+const runtimeFindings = (context: CheckContext): VerifyFinding[] =>
+  asked(context)
+    .filter((host) => context.seen(host)!.includes(SILENT))
+    .map(({ name }) => {
+      const { unit } = containerdPlace(context.facts[name]!);
+      return failing(name, 'containerd does not answer', {
+        hint: `journalctl -u ${unit} on the host tells more; pods go on running through systemctl restart ${unit}`,
+      });
+    });
