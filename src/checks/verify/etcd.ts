@@ -3,7 +3,7 @@ import { ETCDCTL } from '../../components/etcd.ts';
 import { etcdMembers, isControlPlane, isEtcdMember } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { readAnswer } from '../../view/answer.ts';
-import { splitOf } from '../../view/members.ts';
+import { peerUrl, splitOf } from '../../view/members.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
 import { count, failing, list, verdict, warning, type CheckContext, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
@@ -91,14 +91,16 @@ function quorumFindings(context: CheckContext): VerifyFinding[] {
 
 function memberFindings(context: CheckContext, views: readonly { host: Host; members: Members }[]): VerifyFinding[] {
   const silent = context.unread.map(({ host }) => host).filter(isEtcdMember);
-  const expected = [...etcdMembers(context.cluster), ...silent.filter(({ named }) => named)].map(({ name }) => name);
+  const known = [...etcdMembers(context.cluster), ...silent.filter(({ named }) => named)];
+  const expected = known.map(({ name }) => name);
+  const isOurs = (name: string): boolean => expected.includes(name) || context.leftOut.includes(name);
   const nameless = silent.filter(({ named }) => !named);
   return views
     .flatMap(({ host, members }) => {
-      const names = members.map(({ name, peerURLs }) => (name ? name : `(not started, ${peerURLs.join(' ')})`));
+      const names = members.map((member) => nameOf(member, known));
       const missing = expected.filter((name) => !names.includes(name));
-      const strange = names.filter((name) => !expected.includes(name) && !context.leftOut.includes(name));
-      const learners = members.filter(({ isLearner }) => isLearner).map(({ name }) => name ?? '?');
+      const strange = names.filter((name) => !isOurs(name));
+      const learners = names.filter((name, i) => members[i]!.isLearner && isOurs(name));
       return [
         ...(missing.length > 0
           ? [
@@ -125,6 +127,13 @@ function memberFindings(context: CheckContext, views: readonly { host: Host; mem
       ];
     })
     .filter(({ what }, i, all) => all.findIndex((other) => other.what === what) === i);
+}
+
+/** etcd has no name for a member until that has started: a learner is known by its address meanwhile. */
+function nameOf({ name, peerURLs, isLearner }: Members[number], hosts: readonly Host[]): string {
+  if (name) return name;
+  const joining = hosts.find((host) => isLearner && host.privateAddress !== undefined && peerURLs.includes(peerUrl(host)));
+  return joining?.name ?? `(not started, ${peerURLs.join(' ')})`;
 }
 
 function statusFindings(statuses: Statuses): VerifyFinding[] {

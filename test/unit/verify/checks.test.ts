@@ -468,6 +468,7 @@ describe('leaders', () => {
 
 describe('etcd', () => {
   const member = (name: string) => ({ ID: 7343214583514008074, name, peerURLs: ['https://10.0.0.11:2380'], clientURLs: [] });
+  const unstarted = (address: string) => ({ peerURLs: [`https://${address}:2380`], isLearner: true });
   const status = (fields: object = {}) => ({
     Endpoint: 'https://10.0.0.11:2379',
     Status: { header: { member_id: '1' }, version: '3.6.8', dbSize: 1e6, dbSizeQuota: 8e9, leader: '1', ...fields },
@@ -479,6 +480,8 @@ describe('etcd', () => {
   test.each([
     ['is well', [member('cp-1')], [status()], 'pass', /^1 member/],
     ['has a member too many', [member('cp-1'), member('old')], [status()], 'fail', /has the member old, which is no etcd host/],
+    ['has a learner of the file that has not started', [unstarted(hosts['cp-1'])], [status()], 'warn', /^cp-1 is a learner[^;]*$/],
+    ['has a learner of no host', [member('cp-1'), unstarted('10.9.9.9')], [status()], 'fail', /^etcd has the member \(not started[^;]*$/],
     ['lacks a member', [], [status()], 'fail', /does not know cp-1 as a member/],
     ['has an alarm', [member('cp-1')], [status({ errors: ['memberID:8925027824743593106 alarm:NOSPACE '] })], 'fail', /alarm:NOSPACE/],
     ['is nearly full', [member('cp-1')], [status({ dbSize: 7.5e9 })], 'warn', /94 % of its quota/],
