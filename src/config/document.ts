@@ -10,6 +10,9 @@ export interface ClusterDocument {
   locate: Locate;
 }
 
+/** Every host may refer to the same anchor, and that to others: the library's own limit of 100 is for smaller documents. */
+export const ALIASES = { maxAliasCount: 100_000 };
+
 /** Reads YAML 1.2 with positions. Throws SlipwayErrors (CLUSTER_FILE_INVALID) for everything that is wrong with it as YAML. */
 export function readDocument(text: string, file: string): ClusterDocument {
   const lineCounter = new LineCounter();
@@ -48,7 +51,7 @@ export function readDocument(text: string, file: string): ClusterDocument {
   let value: unknown;
   try {
     keepFlagText(document);
-    value = document.toJS({ maxAliasCount: 100 });
+    value = document.toJS(ALIASES);
   } catch (error) {
     throw problemsError([{ path: [], message: `cannot be read as YAML: ${messageOf(error)}` }], file, () => at(firstBadAlias(document)));
   }

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Document, isMap, isNode, isSeq, type Node, parseDocument, stringify, type YAMLSeq } from 'yaml';
 import { SlipwayError } from '../base/errors.ts';
+import { ALIASES } from './document.ts';
 import { valueAt } from './issues.ts';
 import { flowText } from './render.ts';
 import { DEFAULT_KUBERNETES_VERSION, type ClusterFileInput } from './schema.ts';
@@ -89,7 +90,7 @@ function open(text: string): { document: Document.Parsed; list: YAMLSeq; value: 
   let value: unknown;
   try {
     list = document.getIn(['spec', 'hosts'], true);
-    value = document.toJS();
+    value = document.toJS(ALIASES);
   } catch (error) {
     throw notEditable(error);
   }
@@ -114,7 +115,7 @@ function plain(text: string): unknown {
   const document = parseDocument(text, { merge: true, version: '1.2', logLevel: 'error' });
   if (document.errors.length > 0) return undefined;
   try {
-    return document.toJS();
+    return document.toJS(ALIASES);
   } catch {
     // An alias whose anchor went with the host.
     return undefined;

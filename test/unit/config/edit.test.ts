@@ -119,3 +119,9 @@ describe('setting a field', () => {
 test.each(['', 'a: [', 'spec: { hosts: 1 }', 'spec: *x', '- a'])('a file that says %j is not edited', (text) => {
   expect(() => addHost(text, host)).toThrow(expect.objectContaining({ code: 'CLUSTER_FILE_NOT_EDITABLE', category: 'usage' }));
 });
+
+test('a file in which hundreds of hosts refer to one anchor is read and changed', () => {
+  const workers = Array.from({ length: 250 }, (_, i) => `    - { <<: *worker, address: 10.0.1.${i + 1} }\n`).join('');
+  const text = `x-worker: &worker { labels: { a: b } }\nspec:\n  hosts:\n    - { address: 10.0.0.1, roles: [control-plane] }\n${workers}`;
+  expect(parseCluster(addHost(text, { address: '10.0.0.2' }), 'c').cluster.hosts).toHaveLength(252);
+});

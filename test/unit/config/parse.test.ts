@@ -138,6 +138,11 @@ describe('a valid file', () => {
     });
   });
 
+  test('cannot grow without bounds by aliases of aliases', () => {
+    const levels = Array.from({ length: 9 }, (_, i) => `x-${i + 1}: &a${i + 1} [${`*a${i}, `.repeat(9)}]\n`).join('');
+    expect(problemsOf(`x-0: &a0 [a]\n${levels}${fileOf([CONTROL])}`)).toEqual([expect.stringContaining('Excessive alias count')]);
+  });
+
   test('may write the version with a v', () => {
     expect(parseCluster(fileOf([CONTROL], 'kubernetes: { version: v1.36.1 }'), 'c').cluster.kubernetes.version).toBe('1.36.1');
   });
