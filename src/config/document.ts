@@ -1,11 +1,13 @@
 import { type Document, LineCounter, isAlias, isMap, isNode, isScalar, isSeq, type Node, parseDocument, visit } from 'yaml';
 import { messageOf, type Where } from '../base/errors.ts';
+import { valueAt } from './issues.ts';
 import { type Locate, type Path, type Problem, problemsError } from './problem.ts';
 
 export interface ClusterDocument {
-  document: Document.Parsed;
   /** The document as plain values. */
   value: unknown;
+  /** The same with every number as the text that stands in the file. */
+  written: unknown;
   /** The position of a path, or of the nearest thing above it that is there. */
   locate: Locate;
 }
@@ -48,25 +50,28 @@ export function readDocument(text: string, file: string): ClusterDocument {
     throw problemsError(once, file, (path) => at(offsets.get(path) ?? 0));
   }
   const locate: Locate = (path, atKey) => at(offsetOf(document, path, atKey));
-  let value: unknown;
   try {
-    keepFlagText(document);
-    value = document.toJS(ALIASES);
+    return { ...valuesOf(document), locate };
   } catch (error) {
     throw problemsError([{ path: [], message: `cannot be read as YAML: ${messageOf(error)}` }], file, () => at(firstBadAlias(document)));
   }
-  return { document, value, locate };
 }
 
-/** A flag's value is text: 1.10 must not become 1.1, nor 0644 or 1e3 another number. */
-function keepFlagText(document: Document.Parsed): void {
-  const components: unknown = document.getIn(['spec', 'components'], true);
-  if (!isNode(components)) return;
-  visit(components, {
-    Pair(_, pair) {
-      if (isScalar(pair.key) && pair.key.value === 'args') return;
-      if (isScalar(pair.value) && typeof pair.value.value === 'number' && pair.value.source !== undefined)
-        pair.value.value = pair.value.source;
+/** Keys and the values of flags are text: 1.10 must not become 1.1, nor 0644 or 1e3 another number. */
+function valuesOf(document: Document.Parsed): Pick<ClusterDocument, 'value' | 'written'> {
+  keepNumbersAsText(document, (place) => place === 'key');
+  const value: unknown = document.toJS(ALIASES);
+  keepNumbersAsText(document, () => true);
+  const written: unknown = document.toJS(ALIASES);
+  const components = valueAt(written, ['spec', 'components']);
+  if (components !== undefined) Object.assign(valueAt(value, ['spec']) as object, { components });
+  return { value, written };
+}
+
+function keepNumbersAsText(document: Document.Parsed, isMeant: (place: unknown) => boolean): void {
+  visit(document, {
+    Scalar(place, scalar) {
+      if (isMeant(place) && typeof scalar.value === 'number') scalar.value = scalar.source ?? scalar.value;
     },
   });
 }

@@ -5,12 +5,14 @@ import { didYouMean } from './suggest.ts';
 
 type Issue = z.core.$ZodIssue;
 
-/** What the schema knows about a path. */
+/** What the schema and the file know about a path. */
 export interface Lookup {
   keysAt: (path: Path) => readonly string[];
   examplesAt: (path: Path) => readonly string[];
   /** Each alternative in a few words. */
   allowedAt: (path: Path) => readonly string[];
+  /** The document with its numbers as they are written. */
+  written?: unknown;
 }
 
 /** Our words for what the schema found in the document `root`. */
@@ -43,13 +45,17 @@ function explain(issue: Issue, context: Context): Guess[] {
   const value = valueAt(context.root, path);
   switch (issue.code) {
     case 'invalid_type':
-      return [{ path, ...explainType(issue.expected, value, { path, example: context.lookup.examplesAt(path)[0] }) }];
+      if (issue.expected === 'string' && (typeof value === 'number' || typeof value === 'boolean'))
+        return [
+          { path, ...explainUnquoted(String(valueAt(context.lookup.written ?? context.root, path)), context.lookup.examplesAt(path)[0]) },
+        ];
+      return [{ path, ...explainType(issue.expected, value, path) }];
     case 'invalid_value':
       return [{ path, ...explainChoice(issue.values.map(String), value) }];
     case 'unrecognized_keys':
       return issue.keys.map((key) => ({ path: [...path, key], atKey: true, ...explainKey(key, context.lookup.keysAt(path)) }));
     case 'invalid_union': {
-      if (isSpeltBoolean(issue.errors, value)) return [{ path, ...explainType('boolean', value, { path, example: undefined }) }];
+      if (isSpeltBoolean(issue.errors, value)) return [{ path, ...explainType('boolean', value, path) }];
       const branch = chooseBranch(issue.errors, value);
       const hint = `Allowed: ${context.lookup.allowedAt(path).join(', ')}.`;
       if (branch === undefined) return [{ path, message: `${show(value)} is not allowed here`, hint }];
@@ -92,15 +98,17 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
   array: 'a list',
 };
 
-function explainType(expected: string, value: unknown, { path, example }: { path: Path; example: string | undefined }): Words {
+function explainUnquoted(written: string, example: string | undefined): Words {
+  const hint = example === undefined ? `Put it in quotes: "${written}".` : `Write it in full, such as ${example}.`;
+  return { message: `${written} is not a text`, hint };
+}
+
+function explainType(expected: string, value: unknown, path: Path): Words {
   const wanted = TYPE_NAMES[expected] ?? expected;
   if (value === undefined) return { message: `is missing; it must be ${wanted}` };
   if (value === null)
     return { message: `is empty; it must be ${wanted}`, hint: 'Give it a value, or remove the line to take the default.' };
   const message = `${show(value)} is not ${wanted}`;
-  if (expected === 'string' && (typeof value === 'number' || typeof value === 'boolean')) {
-    return { message, hint: example === undefined ? `Put it in quotes: "${String(value)}".` : `Write it in full, such as ${example}.` };
-  }
   if (expected === 'boolean' && booleanHint(value)) return { message, hint: booleanHint(value) };
   if ((expected === 'number' || expected === 'int') && typeof value === 'string' && /^\d+$/.test(value))
     return { message, hint: `Write it without quotes: ${value}.` };

@@ -23,7 +23,7 @@ export interface LoadedCluster {
  * (CLUSTER_FILE_INVALID, usage) with every problem and its position.
  */
 export function parseCluster(text: string, path: string): LoadedCluster {
-  const { value: whole, locate } = readDocument(text, path);
+  const { value: whole, written, locate } = readDocument(text, path);
   const value = withoutOwnKeys(whole);
   const foreign = foreignFile(value);
   if (foreign.length > 0) throw problemsError(foreign, path, locate);
@@ -31,7 +31,7 @@ export function parseCluster(text: string, path: string): LoadedCluster {
   // A schema that is used once is not worth compiling.
   const parsed = clusterFileSchema.safeParse(value, { jitless: true });
   if (!parsed.success) {
-    const problems = toProblems(parsed.error.issues, value, { keysAt, examplesAt, allowedAt });
+    const problems = toProblems(parsed.error.issues, value, { keysAt, examplesAt, allowedAt, written });
     throw problemsError([...unread, ...withoutEchoes(problems, value), ...problemsOfRest(value, problems, path)], path, locate);
   }
   const cluster = toCluster(parsed.data, (relative) => resolvePath(relative, path));

@@ -143,6 +143,14 @@ describe('a valid file', () => {
     expect(problemsOf(`x-0: &a0 [a]\n${levels}${fileOf([CONTROL])}`)).toEqual([expect.stringContaining('Excessive alias count')]);
   });
 
+  test('has its flags as they are written, also by way of anchors', () => {
+    const spec = ['components: { etcd: { args: *flags }, kubelet: { args: { v: &n 2 } } }', 'rollout: { maxUnavailable: *n }'];
+    expect(parseCluster(`x-flags: &flags { a: 1.10, b: 0644 }\n${fileOf([CONTROL], ...spec)}`, 'c').cluster).toMatchObject({
+      components: { etcd: { args: { a: '1.10', b: '0644' } }, kubelet: { args: { v: '2' } } },
+      rollout: { maxUnavailable: 2 },
+    });
+  });
+
   test('may write the version with a v', () => {
     expect(parseCluster(fileOf([CONTROL], 'kubernetes: { version: v1.36.1 }'), 'c').cluster.kubernetes.version).toBe('1.36.1');
   });

@@ -428,6 +428,14 @@ const PROBLEMS: [string, string, string[]][] = [
       '4:80 spec.runtime.registryMirrors[0].endpoints[0]: "a" is not a URL | For instance https://mirror.example.com.',
     ],
   ],
+  [
+    'numbers that YAML would spell otherwise',
+    host('labels: { a: 1.30, 010: 007 }'),
+    [
+      '3:73 spec.hosts[0].labels.a: 1.30 is not a text | Put it in quotes: "1.30".',
+      '3:84 spec.hosts[0].labels.010: 007 is not a text | Put it in quotes: "007".',
+    ],
+  ],
   ['another runtime', spec('runtime: { kind: docker }'), ['4:20 spec.runtime.kind: "docker" is not containerd']],
   [
     'a component that is not known',
