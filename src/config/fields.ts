@@ -222,7 +222,8 @@ export const url = text(
 );
 
 export const certificateName = text((v) => {
-  if (isIPv4(v) || isIPv6(v)) return undefined;
+  if (isIPv6(v)) return IPV6;
+  if (isIPv4(v)) return undefined;
   return syntax.isHostName(v.replace(/^\*\./, '')) ? undefined : { complaint: 'is neither a DNS name nor an IP address' };
 });
 

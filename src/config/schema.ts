@@ -231,7 +231,7 @@ const spec = z.strictObject({
         .describe(
           'How nodes reach the API: node-local runs a small load balancer on every node; { host, port } names a load balancer of your own.',
         ),
-      certSANs: z.array(fields.certificateName).default([]).describe("More DNS names and IP addresses for the API server's certificate."),
+      certSANs: z.array(fields.certificateName).default([]).describe("More DNS names and IPv4 addresses for the API server's certificate."),
     })
     .prefault({})
     .describe('The Kubernetes API.'),

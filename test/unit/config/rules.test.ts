@@ -436,6 +436,11 @@ const PROBLEMS: [string, string, string[]][] = [
       '3:84 spec.hosts[0].labels.010: 007 is not a text | Put it in quotes: "007".',
     ],
   ],
+  [
+    'an IPv6 address for the certificate',
+    spec('api: { certSANs: ["2001:db8::1"] }'),
+    ['4:21 spec.api.certSANs[0]: "2001:db8::1" is an IPv6 address, and Slipway builds IPv4 clusters only'],
+  ],
   ['another runtime', spec('runtime: { kind: docker }'), ['4:20 spec.runtime.kind: "docker" is not containerd']],
   [
     'a component that is not known',
