@@ -2,10 +2,19 @@ import type { Rule } from './rule.ts';
 
 const mount = (path: string): string => `Mount the disk at ${path}, or a directory of it (mount --bind), before the host is installed.`;
 const field = (name: string): string => `Write it as spec.network.${name}.`;
+const MEMBERS = 'Remove it: the members of etcd and their names follow from spec.hosts.';
 
 /** By component and flag, with what to do instead: sandboxes, backups, reset and other daemons count on what Slipway gives these. */
 const TAKEN: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  etcd: { 'data-dir': mount('/var/lib/etcd'), 'wal-dir': mount('/var/lib/etcd') },
+  etcd: {
+    'data-dir': mount('/var/lib/etcd'),
+    'wal-dir': mount('/var/lib/etcd'),
+    name: MEMBERS,
+    // These are in its environment, and it ends when it is told a thing both ways.
+    'initial-cluster': MEMBERS,
+    'initial-cluster-state': MEMBERS,
+    'initial-cluster-token': MEMBERS,
+  },
   containerd: { root: mount('/var/lib/containerd'), state: 'Remove it.' },
   kubelet: { 'root-dir': mount('/var/lib/kubelet') },
   'kube-apiserver': { 'service-cluster-ip-range': field('serviceCidr') },

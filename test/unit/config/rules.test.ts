@@ -441,6 +441,13 @@ const PROBLEMS: [string, string, string[]][] = [
     spec('api: { certSANs: ["2001:db8::1"] }'),
     ['4:21 spec.api.certSANs[0]: "2001:db8::1" is an IPv6 address, and Slipway builds IPv4 clusters only'],
   ],
+  ...['name', 'initial-cluster', 'initial-cluster-state', 'initial-cluster-token'].map((flag): [string, string, string[]] => [
+    `--${flag} for etcd`,
+    spec(`components: { etcd: { args: { ${flag}: a } } }`),
+    [
+      `4:33 spec.components.etcd.args.${flag}: etcd cannot be given --${flag}: other parts of the cluster would not follow | Remove it: the members of etcd and their names follow from spec.hosts.`,
+    ],
+  ]),
   ['another runtime', spec('runtime: { kind: docker }'), ['4:20 spec.runtime.kind: "docker" is not containerd']],
   [
     'a component that is not known',
