@@ -104,9 +104,10 @@ export const containerd: Component = {
             },
           },
         },
+        // TOML takes no table twice.
         ...cluster.runtime.registryMirrors.map(({ registry, endpoints }) => ({
           path: `${certs}/${registry}/hosts.toml`,
-          from: { template: 'containerd/hosts.toml.hbs', data: { registry, endpoints: endpoints.map(mirrorAt) } },
+          from: { template: 'containerd/hosts.toml.hbs', data: { registry, endpoints: [...new Set(endpoints)].map(mirrorAt) } },
           mode: '0644',
           reloaded: true,
         })),

@@ -21,3 +21,9 @@ ${asItIs ? '  override_path = true\n' : ''}[host."https://other.example.com"]
 `,
   );
 });
+
+test('a mirror that is named twice is written once', () => {
+  const spec = `  runtime: { registryMirrors: [{ registry: docker.io, endpoints: ['https://a', 'https://b', 'https://a'] }] }\n`;
+  const text = contentsOf('w-1', { spec })['/etc/containerd/certs.d/docker.io/hosts.toml']!;
+  expect(text.match(/^\[.*/gm)).toEqual(['[host."https://a"]', '[host."https://b"]']);
+});
