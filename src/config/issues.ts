@@ -152,7 +152,13 @@ function explainKey(key: string, known: readonly string[]): Words & { meant?: st
 }
 
 function explainSize(issue: Extract<Issue, { code: 'too_small' | 'too_big' }>, value: unknown): Words {
-  if (issue.origin === 'array') return { message: 'is an empty list; it needs at least one entry' };
+  if (Array.isArray(value))
+    return {
+      message:
+        issue.code === 'too_small'
+          ? 'is an empty list; it needs at least one entry'
+          : `has ${value.length} entries; at most ${issue.maximum} are allowed`,
+    };
   const limit = issue.code === 'too_small' ? `at least ${issue.minimum}` : `at most ${issue.maximum}`;
   return { message: `${show(value)} is out of range; it must be ${limit}` };
 }

@@ -155,15 +155,15 @@ const network = z.strictObject({
     ),
 });
 
+// More are refused by CoreDNS.
+const nameServers = z.array(fields.nameServer).max(15);
+
 const coredns = z.strictObject({
   stubDomains: z
-    .record(fields.domain, z.array(fields.nameServer).min(1).describe('Name servers of the domain.'))
+    .record(fields.domain, nameServers.min(1).describe('Name servers of the domain.'))
     .default({})
     .describe('Domains that name servers of their own know, such as { corp.example.com: [10.0.0.53] }.'),
-  forwarders: z
-    .array(fields.nameServer)
-    // More are refused by CoreDNS.
-    .max(15)
+  forwarders: nameServers
     .default([])
     .describe('Name servers for all other names outside of the cluster. Default: those of the node that CoreDNS runs on.'),
   replicas: z.int().min(1).optional().describe('How many pods. Default: 2, and 1 on a single node.'),

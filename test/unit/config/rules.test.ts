@@ -448,6 +448,19 @@ const PROBLEMS: [string, string, string[]][] = [
       `4:33 spec.components.etcd.args.${flag}: etcd cannot be given --${flag}: other parts of the cluster would not follow | Remove it: the members of etcd and their names follow from spec.hosts.`,
     ],
   ]),
+  [
+    'more name servers than CoreDNS takes',
+    spec(
+      'addons:',
+      '  coredns:',
+      `    forwarders: &many [${Array.from({ length: 16 }, (_, i) => `10.1.0.${i + 1}`).join(', ')}]`,
+      '    stubDomains: { a.example: *many }',
+    ),
+    [
+      '6:25 spec.addons.coredns.forwarders: has 16 entries; at most 15 are allowed',
+      '7:33 spec.addons.coredns.stubDomains["a.example"]: has 16 entries; at most 15 are allowed',
+    ],
+  ],
   ['another runtime', spec('runtime: { kind: docker }'), ['4:20 spec.runtime.kind: "docker" is not containerd']],
   [
     'a component that is not known',
