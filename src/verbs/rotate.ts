@@ -75,13 +75,11 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
   /** The state directory as it was, where a plan can only be made from a stage that nobody has agreed to yet. */
   let untouched: ReadonlyMap<string, Buffer> | undefined;
   const ask: Confirm = async (proposal) => {
-    let yes = false;
-    try {
-      return (yes = await confirm(proposal));
-    } finally {
-      if (!yes && untouched) await state.putBack(untouched);
-    }
+    const yes = await confirm(proposal);
+    if (yes) untouched = undefined;
+    return yes;
   };
+  const takeBack = async (): Promise<void> => untouched && state.putBack(untouched);
   const run = (rotating: readonly Rotatable[]): Promise<Finish> => {
     const pipeline = applying(open, {
       playbook,
@@ -120,7 +118,12 @@ export async function rotate(open: OpenCluster, { names, among, endTokens = fals
     });
   };
 
-  let finish = await catchUp();
+  let finish = await catchUp().catch(async (error: unknown) => {
+    // Requests that wait for a signature must stay.
+    if (!isUnsigned(error)) await takeBack();
+    throw error;
+  });
+  if (finish.kind === 'declined') await takeBack();
   let waitsFor: Rotated['waitsFor'];
   while (finish.kind !== 'declined') {
     const over = left.filter((name) => stage(name) === 'forget');
