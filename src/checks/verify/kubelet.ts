@@ -1,12 +1,13 @@
-import { containerdPlace, CTR } from '../../components/containerd.ts';
-import { isNode } from '../../components/topology.ts';
+import { quote } from '../../base/quote.ts';
+import { containerdPlace } from '../../components/containerd.ts';
+import { BIN, isNode } from '../../components/topology.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
 import { count, failing, verdict, type CheckContext, type VerifyCheck, type VerifyFinding } from './verify.ts';
 
 const SILENT = '@containerd is silent';
 
 /** Behind the health probe, with what is left of its patience. A kubelet says that it is well while its runtime hangs, and its node is Ready for a while. */
-const RUNTIME_PROBE = `until timeout -s KILL 4 ${CTR} version >/dev/null 2>&1; do
+const runtimeProbe = (socket: string): string => `until timeout -s KILL 4 ${BIN}/ctr --address=${quote(socket)} version >/dev/null 2>&1; do
   [ "$(date +%s)" -lt "$s_end" ] || { echo '${SILENT}'; break; }
   sleep 0.3
 done`;
@@ -17,7 +18,7 @@ export const kubelet: VerifyCheck = {
   covers: isNode,
   probe(host, context) {
     const health = healthProbe(context, { host, component: 'kubelet' });
-    return health && `${health}\n${RUNTIME_PROBE}`;
+    return health && `${health}\n${runtimeProbe(containerdPlace(context.facts[host.name]!).socket)}`;
   },
   run: (context) =>
     verdict([...runtimeFindings(context), ...healthFindings(context, 'kubelet')], { message: count(asked(context).length, 'kubelet') }),
