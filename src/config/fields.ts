@@ -256,7 +256,7 @@ export const recipient = text(
   (v) => {
     if (/^AGE-SECRET-KEY-/i.test(v))
       return { complaint: 'is a private key: make a new pair, and write the public key here', instead: 'this' };
-    if (bech32.decodeUnsafe(v, false)?.prefix === 'age') return undefined;
+    if (v.startsWith('age1') && bech32.decodeUnsafe(v, false)?.prefix === 'age') return undefined;
     return { complaint: 'is not a public key of age', suggestion: 'the line that age-keygen prints: it begins with age1' };
   },
   { pattern: '^age1[0-9a-z]+$' },
