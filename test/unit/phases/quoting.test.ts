@@ -72,6 +72,7 @@ wait`;
       'X/kube-apiserver/serves',
       'X/nodes/X',
       'X/ready/units',
+      'X/remove/etcd-user-X',
       'X/remove/node-X',
       'X/reset/packages',
       'X/restore/data',
