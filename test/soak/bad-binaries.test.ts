@@ -63,6 +63,10 @@ describe('an upgrade to a program that does not do its work puts the one before 
     expect(stderr).toMatch(script === EXITS ? /\| +Error: cannot start in this test/ : /^ +\| \S/m);
     expect(await runs('cp-1', name)).toBe(before);
     await isWell();
+    // The scheduler ends without its API server, and may have been started with the new program meanwhile.
+    const scheduler = 'readlink /proc/$(systemctl show -p MainPID --value kube-scheduler)/exe; readlink -f /opt/slipway/bin/kube-scheduler';
+    const [running, linked] = (await lab.on('cp-1', scheduler)).split('\n');
+    expect(running).toBe(linked);
   });
 
   test('and goes on when it does', async () => {

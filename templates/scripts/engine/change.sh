@@ -9,7 +9,7 @@ s_open() {
   s_unless_stopped "$1"
   s_change=$2
   rm -rf "$KEPT"; mkdir -p "$KEPT" || exit 1
-  for s_f in paths units record "done"; do : >"$KEPT/$s_f"; done
+  for s_f in paths units running record "done"; do : >"$KEPT/$s_f"; done
   : >>"$RECORD"
 }
 s_close() { s_change=; rm -rf "$KEPT"; }
@@ -18,6 +18,14 @@ s_list() { s_to=$1; shift; printf '%s\n' "$@" | tee -a "$KEPT/$s_to" >/dev/null;
 s_keep() {
   case $(stat -c %F "$1" 2>/dev/null) in '' | directory) ;; *) mkdir -p "$KEPT/files${1%/*}"; s_duplicate "$1" "$KEPT/files$1" ;; esac
   s_list paths "$1"
+  case $1 in *.service) ! systemctl is-active --quiet "${1##*/}" || s_list running "${1##*/} $(s_invocation "${1##*/}")" ;; esac
+}
+s_invocation() { systemctl show -p InvocationID "$1"; }
+# A daemon may have ended before its turn, as a scheduler does without its API server: systemd has then started it with what was new.
+s_restarted() {
+  while read -r s_u s_was; do
+    grep -qwF "$s_u" "$KEPT/units" || [ "$(s_invocation "$s_u")" = "$s_was" ] || echo "$s_u"
+  done <"$KEPT/running"
 }
 s_recall() {
   echo "$1" >>"$KEPT/done"
@@ -33,9 +41,10 @@ s_undo() {
   done <"$KEPT/paths"
   cat "$KEPT/record" >>"$RECORD"
   s_is=untouched
-  if [ -s "$KEPT/units" ]; then
-    systemctl daemon-reload
-    xargs systemctl restart --no-block <"$KEPT/units"
+  [ ! -s "$KEPT/units" ] || systemctl daemon-reload
+  s_units=$(cat "$KEPT/units"; s_restarted)
+  if [ -n "$s_units" ]; then
+    echo "$s_units" | xargs systemctl restart --no-block
     s_again && s_is=serving || s_is=broken
   fi
   while read -r s_i; do s_report undone "$s_i"; done <"$KEPT/done"

@@ -32,6 +32,7 @@ const owner = `${process.getuid!()}:${process.getgid!()}`;
 
 /** Says that the unit is loaded and runs as process 1, and writes down what it is told to do. */
 const SYSTEMCTL = `#!/bin/sh
+[ "$3" != InvocationID ] || { echo "InvocationID=$(cat ROOT/starts/"$4" 2>/dev/null)"; exit; }
 case $1 in
 show) printf 'LoadState=loaded\\nNeedDaemonReload=no\\nFragmentPath=\\nActiveState=active\\nMainPID=1\\n' ;;
 daemon-reload | restart) echo "$* with $(cat ROOT/etc/settings)" >>ROOT/log ;;
@@ -40,7 +41,7 @@ esac
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'slipway-change-'));
-  for (const directory of ['bin', 'etc']) mkdirSync(join(root, directory));
+  for (const directory of ['bin', 'etc', 'starts']) mkdirSync(join(root, directory));
   writeFileSync(join(root, 'bin/systemctl'), SYSTEMCTL.replaceAll('ROOT', root));
   chmodSync(join(root, 'bin/systemctl'), 0o755);
   host = shellHost('a', { root, run: 'this-run', bin: join(root, 'bin') });
@@ -134,6 +135,13 @@ describe('a change', () => {
     // Nobody takes it for drift: the host was not brought to it.
     expect([recorded('a/settings'), recorded('a/new')]).toEqual(['aaaaaaaaaaaaaaaa', '0000000000000000']);
     expect(existsSync(inEtc('after'))).toBe(false);
+  });
+
+  test('takes back a daemon too that has started again by itself before its turn, and no other', async () => {
+    const units = ['daemon', 'hasty', 'patient'].map((name) => step(`${name}-file`, file(`${name}.service`, 'new')));
+    const starting = `for u in daemon hasty; do echo 2 >${root}/starts/$u.service; done; ${gate().condition}`;
+    await play([...units, ...change('bad', gate(starting))]);
+    expect(told().at(-1)).toBe('restart --no-block daemon.service hasty.service with good');
   });
 
   test('tells when what ran before does not serve either', async () => {
