@@ -1,4 +1,5 @@
 import { expect } from '@jest/globals';
+import { quote } from '../../src/base/quote.ts';
 import { applyUntil, errorsIn } from './apply.ts';
 import { applyStruck, type BadLines, type Blow, type Fault } from './bad-lines.ts';
 import type { TestLab } from './lab.ts';
@@ -18,15 +19,15 @@ const BOUND = 120;
 
 /**
  * Lets the fault strike one run of apply: it ends in bounded time, and unless it could go on, with one error that names the host; of the checks of a
- * verification each that needs the host has its own.
+ * verification each that needs the host has its own. Tells whether the run was ended by it.
  */
-export async function struck(lines: BadLines, fault: Fault, blow: Blow): Promise<void> {
+export async function struck(lines: BadLines, fault: Fault, blow: Blow): Promise<'ended' | 'went on'> {
   const { exitCode, stderr, seconds } = await applyStruck(lines, fault, blow);
   const { host } = blow;
   if (exitCode === 0) {
     // There was too little left to do, or nothing on that host: a new connection was enough.
     if (seconds !== undefined && fault.moment === 'any') expect(fault.name).toBe('reset');
-    return;
+    return 'went on';
   }
   const errors = errorsIn(stderr);
   if (!stderr.includes('== verifying')) expect({ errors, stderr }).toEqual({ errors: [expect.stringMatching(`${host}.*lost`)], stderr });
@@ -34,6 +35,7 @@ export async function struck(lines: BadLines, fault: Fault, blow: Blow): Promise
   expect(stderr).toMatch(/run the same command again|slipway verify again/);
   expect(exitCode).toBe(1);
   expect(seconds).toBeLessThan(BOUND);
+  return 'ended';
 }
 
 /** The next apply, whatever came before, finishes the job, and the one after it finds nothing to do. Gives back what it amounts to. */
@@ -57,5 +59,9 @@ export async function gateStartedPods(lab: TestLab, host: string): Promise<void>
   const started = await lab.on(host, "journalctl -u containerd | grep -c 'RunPodSandbox for .*slipway-gate.* returns sandbox id'");
   expect(Number(started)).toBeGreaterThanOrEqual(2);
   expect(Number(started)).toBeLessThan(10);
-  await lab.on(host, `timeout 120 sh -c 'while crictl pods --quiet --name slipway-gate | grep .; do sleep 1; done'`);
+  await lab.on(host, untilNone('crictl pods --quiet --name slipway-gate', 120));
 }
+
+/** Shell text that waits at most so many seconds until the command lists nothing. One that fails lists nothing either, and is no answer. */
+export const untilNone = (lists: string, seconds: number): string =>
+  `timeout ${seconds} sh -c ${quote(`until found=$(${lists}) && [ -z "$found" ]; do sleep 1; done`)}`;

@@ -218,13 +218,13 @@ describe('addons of the cluster file', () => {
     ]);
     expect(early.stderr).not.toContain('cp-1');
     await writeFile(path('note.yaml'), `${NOTE('third')}colour: green\n`);
-    const start = performance.now();
     const late = await lab.slipway('apply', '--yes');
     expect([late.exitCode, late.stderr]).toEqual([
       1,
       expect.stringMatching(/could not apply 2 objects of spec.addons.manifests[^]*colour/),
     ]);
-    expect(performance.now() - start).toBeLessThan(40_000);
+    const refusals = `grep '"verb":"patch".*"name":"note"' /var/log/kubernetes/audit.log | grep -c '"code":[45]'`;
+    expect(await lab.on('cp-1', refusals)).toBe('1');
     await writeFile(path('note.yaml'), NOTE('fourth'));
     await lab.ok('apply', '--yes');
     expect(await lab.kubectl("get configmap note -o jsonpath='{.data.text}'")).toBe('fourth');
@@ -247,7 +247,7 @@ describe('addons of the cluster file', () => {
     expect(stdout).toContain('remove metrics-server');
     await lab.ok('apply', '--yes');
     const left = 'secret,deployment,service,serviceaccount,rolebinding,clusterrole,clusterrolebinding,apiservice';
-    expect(await lab.kubectl(`get ${left} -A -o name | grep -e metrics-server -e metrics.k8s.io -e aggregated-metrics || :`)).toBe('');
+    expect(await lab.kubectl(`get ${left} -A -o name`)).not.toMatch(/metrics-server|metrics\.k8s\.io|aggregated-metrics/);
     expect([await there('configmap note'), await there('-n kube-system configmap slipway-manifests')]).toEqual([false, false]);
     expect(await there('namespace precious')).toBe(true);
     expect(await lab.on('cp-1', 'ls /etc/kubernetes/pki | grep metrics || :')).toBe('');

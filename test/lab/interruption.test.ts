@@ -19,7 +19,7 @@ describe('an install that is interrupted again and again', () => {
     await killed(lab, [97, 41, 17]);
     const outcome = await applyUntil(lab, 6, () => powerOff({ name: lab.name, host: 'w-1' }));
     await powerOn({ name: lab.name, host: 'w-1' });
-    if (outcome.exitCode !== 0) expect(outcome.stderr).toContain('w-1');
+    expect([outcome.exitCode, outcome.stderr]).toEqual([1, expect.stringContaining('w-1')]);
     expect(await converged(lab)).toEqual(await installedResult('pair'));
   });
 

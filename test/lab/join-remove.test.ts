@@ -198,6 +198,7 @@ describe('a cluster of one control plane and one worker', () => {
       ]),
     );
     const moments = times.toSorted(([a], [b]) => Number(BigInt(a!) - BigInt(b!))).flat();
+    expect(moments).toEqual(moments.toSorted());
     // Then the nodes have their turns.
     for (const host of [...planes, 'w-2'])
       expect(BigInt(await at(host, 'kubelet', 'ActiveEnter'))).toBeGreaterThan(BigInt(moments.at(-1)!));

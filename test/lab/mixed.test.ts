@@ -10,10 +10,12 @@ import { secret, secretsBelow, secretsIn, type Secret } from '../helpers/secrets
 const marker = (): string => `Marker-${randomBytes(12).toString('hex')}`;
 
 /** Found before the others: that is where the PATH of our scripts begins. */
-const RUST = `export DEBIAN_FRONTEND=noninteractive
+const RUST = `set -e
+export DEBIAN_FRONTEND=noninteractive
 apt-get -qq install -y --no-install-recommends rust-coreutils sudo-rs >/dev/null || { apt-get -qq update && apt-get -qq install -y --no-install-recommends rust-coreutils sudo-rs >/dev/null; }
 ln -s /usr/lib/cargo/bin/coreutils/* /usr/local/bin
-ln -s /usr/bin/sudo-rs /usr/local/bin/sudo`;
+ln -s /usr/bin/sudo-rs /usr/local/bin/sudo
+/usr/local/bin/ls --version; /usr/local/bin/sudo --version 2>&1`;
 
 /**
  * A control plane on Debian 11, workers on 12 and 13, the last one with coreutils and sudo written in Rust, as Ubuntu has them since 25.10; a fourth host is the jump host,
@@ -49,7 +51,7 @@ describe('hosts of three Debian releases, behind a jump host, for a user who is 
     await lab.everywhere(
       `[ "$(hostname)" = w-3 ] || { printf 'Match User admin Address ${bridge}.1\\n  DenyUsers admin\\n' >>/etc/ssh/sshd_config; systemctl reload ssh; }`,
     );
-    await lab.on('w-2', RUST);
+    expect(await lab.on('w-2', RUST)).toMatch(/^ls (?!\(GNU)[^]*sudo-rs/m);
     // All services have a proxy that is not there, and networkd looks after every link that no other file is for.
     await lab.everywhere(`systemctl set-environment HTTP_PROXY=http://192.0.2.1:3128 HTTPS_PROXY=http://192.0.2.1:3128
 printf '[Match]\\nName=*\\n[Network]\\nDHCP=yes\\n' >/etc/systemd/network/zz-all.network`);

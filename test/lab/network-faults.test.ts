@@ -21,8 +21,13 @@ describe('an install over lines that break', () => {
 
   let whole: string[];
   test('in the middle of an upload: one error that names the host', async () => {
-    await struck(lines, truncation, { host: 'w-1', at: 0.35 });
+    expect(await struck(lines, truncation, { host: 'w-1', at: 0.35 })).toBe('ended');
     whole = await delivered(lab);
+    expect(whole).not.toEqual([]);
+  });
+
+  test('by a reset: one error that names the host', async () => {
+    expect(await struck(lines, reset, { host: 'w-1', at: 0.2 })).toBe('ended');
   });
 
   test('at a terminal: the display ends, and the error names the host and what was under way', async () => {
@@ -50,11 +55,7 @@ describe('an install over lines that break', () => {
   });
 
   test(`${silent.name}: one error that names the host, in bounded time`, async () => {
-    await struck(lines, silent, { host: 'cp-1', at: 0.4 });
-  });
-
-  test('by a reset: one error that names the host, or it goes on', async () => {
-    await struck(lines, reset, { host: 'w-1', at: 0.6 });
+    expect(await struck(lines, silent, { host: 'cp-1', at: 0.4 })).toBe('ended');
   });
 
   test('is finished by the next run, with the result of an undisturbed one; what had arrived whole was whole', async () => {

@@ -141,7 +141,7 @@ describe('reset', () => {
       await lab.on('w-1', moment);
       child.kill('SIGKILL');
     }
-    await child;
+    expect((await child).signal).toBe('SIGKILL');
     await powerOff({ name: lab.name, host: 'w-1' });
     await powerOn({ name: lab.name, host: 'w-1' });
     await lab.ok('reset', '--confirm', lab.name);

@@ -3,13 +3,14 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { packageRoot } from '../../src/base/package-root.ts';
-import { quote, sh } from '../../src/base/quote.ts';
+import { sh } from '../../src/base/quote.ts';
 import type { ClusterStatus } from '../../src/verbs/status.ts';
 import { cutOff, reconnect } from '../../src/lab/index.ts';
 import { breakages, named, verify } from '../helpers/breakages.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
 import type { TestLab } from '../helpers/lab.ts';
 import { withPolicy } from '../helpers/policy.ts';
+import { untilNone } from '../helpers/scenarios.ts';
 
 let lab: TestLab;
 /** What one verification finds together; each alone, and the others, have their turn in the soak tests. */
@@ -177,9 +178,9 @@ describe('verify', () => {
   );
 
   test('leaves no container behind: the kubelets collect them', async () => {
-    const ours = `labels."io.kubernetes.pod.namespace"~="^slipway-verify-"`;
-    await lab.everywhere(
-      `timeout 150 sh -c ${quote(`while /opt/slipway/bin/ctr -n k8s.io containers ls -q ${quote(ours)} | grep .; do sleep 1; done`)}`,
-    );
+    const containersIn = (namespaces: string): string =>
+      sh`/opt/slipway/bin/ctr -n k8s.io containers ls -q ${`labels."io.kubernetes.pod.namespace"~="${namespaces}"`}`;
+    expect(Object.values(await lab.everywhere(containersIn('^kube-sys'))).join('')).not.toBe('');
+    await lab.everywhere(untilNone(containersIn('^slipway-verify-'), 150));
   });
 });

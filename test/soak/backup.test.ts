@@ -2,9 +2,10 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
+import { quote } from '../../src/base/quote.ts';
 import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
-import { killedAt, whenDone } from '../helpers/apply.ts';
+import { killedAt, watched, whenDone } from '../helpers/apply.ts';
 import { END_DEAD, mountDead } from '../helpers/dead-mount.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { refused } from '../helpers/refused.ts';
@@ -69,13 +70,23 @@ describe('backups of three control planes', () => {
   test('are what etcd had, while it is written to at full speed', async () => {
     const write = `for n in $(seq 1000000); do ${LOCAL_ETCDCTL} put /load/$((n % 500)) $n; done >/dev/null`;
     await lab.on('cp-2', `systemd-run --unit load sh -c '${write.replaceAll('$', '$$$$')}'`);
-    await lab.ok('backup', '--output', 'busy.backup');
+    const revision = async (): Promise<number> =>
+      Number(/"revision":(\d+)/.exec(await lab.on('cp-2', `${LOCAL_ETCDCTL} get /load/1 -w json`))![1]);
+    await lab.on('cp-2', `timeout 60 sh -c ${quote(`until ${LOCAL_ETCDCTL} get /load/1 | grep -q .; do sleep 0.2; done`)}`);
+    const before = await revision();
+    const { stdout, stderr } = await lab.ok('backup', '--output', 'busy.backup');
+    const saved = Number(/at revision (\d+)/.exec(stdout + stderr)![1]);
+    expect([before < saved, saved < (await revision())]).toEqual([true, true]);
     await lab.on('cp-2', 'systemctl is-active load && systemctl stop load');
   });
 
   test('that were killed half-way leave nothing behind, and the next one works', async () => {
-    const killed = await killedAt(lab, ['backup', '--output', 'killed.backup'], (event) => event.code === 'stage' && event.stage === 'run');
-    expect(killed).toBe('SIGKILL');
+    const { signal } = await watched(lab, ['backup', '--output', 'killed.backup'], async (event, running) => {
+      if (event.code !== 'stage' || event.stage !== 'run') return;
+      await lab.on('cp-1', "timeout 60 sh -c 'until [ -e /var/lib/etcd/backup ]; do sleep 0.02; done'");
+      running.kill('SIGKILL');
+    });
+    expect(signal).toBe('SIGKILL');
     await lab.everywhere("timeout 120 sh -c 'while [ -e /var/lib/etcd/backup ]; do sleep 0.2; done'");
     await lab.ok('backup', '--output', 'next.backup');
   });

@@ -26,8 +26,10 @@ const runs = (host: string, unit: string): Promise<string> =>
 /** Nodes and daemons are as they were; which versions they have is no matter here. */
 async function isWell(): Promise<void> {
   await lab.kubectl('wait --for=condition=Ready nodes --all --timeout=120s');
-  await lab.everywhere('systemctl is-active containerd kubelet kube-proxy flanneld');
-  await lab.on('cp-1', 'systemctl is-active etcd kube-apiserver kube-controller-manager kube-scheduler');
+  // Asked for several, systemctl is content with one.
+  const allActive = (units: string): string => `for unit in ${units}; do systemctl is-active $unit || exit; done`;
+  await lab.everywhere(allActive('containerd kubelet kube-proxy flanneld'));
+  await lab.on('cp-1', allActive('etcd kube-apiserver kube-controller-manager kube-scheduler'));
 }
 
 describe('an upgrade to a program that does not do its work puts the one before back', () => {

@@ -25,11 +25,19 @@ describe('the certificates of a cluster', () => {
   });
   afterAll(() => lab.down());
 
+  /** A line for each certificate on each host, but for those of authorities. */
+  async function issued(): Promise<string[]> {
+    const found = await lab.everywhere(
+      `for f in $(find ${PKI} -name '*.crt'); do openssl x509 -noout -text -in $f | grep -q CA:TRUE || echo $(hostname) $(sha256sum $f); done`,
+    );
+    return Object.values(found).flatMap((text) => text.split('\n'));
+  }
+
   test('are all renewed without a restart', async () => {
-    const [before, old] = [await lab.everywhere(STARTED), await lab.everywhere(`sha256sum ${PKI}/*.crt`)];
+    const [before, old] = [await lab.everywhere(STARTED), await issued()];
     await lab.ok('certs', 'renew', '--yes');
     expect(await lab.everywhere(STARTED)).toEqual(before);
-    expect(await lab.everywhere(`sha256sum ${PKI}/*.crt`)).not.toEqual(old);
+    expect((await issued()).filter((line) => old.includes(line))).toEqual([]);
     await lab.ok('verify');
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
   });
@@ -51,10 +59,10 @@ describe('the certificates of a cluster', () => {
     expect((await lab.slipway('certs', 'status')).exitCode).toBe(2);
     const lasts = `openssl x509 -noout -checkend ${200 * 86_400} -in ${KUBELET_IDENTITY}`;
     await lab.everywhere(`! ${lasts} && systemctl restart kubelet && timeout 120 sh -c 'until ${lasts}; do sleep 1; done'`);
-    const [before, old] = [await lab.everywhere(STARTED), await lab.everywhere(`sha256sum ${PKI}/*.crt`)];
+    const [before, old] = [await lab.everywhere(STARTED), await issued()];
     await lab.ok('apply', '--yes');
     expect(await lab.everywhere(STARTED)).toEqual(before);
-    expect(await lab.everywhere(`sha256sum ${PKI}/*.crt`)).not.toEqual(old);
+    expect(await issued()).not.toEqual(old);
     expect((await lab.slipway('certs', 'status')).exitCode).toBe(0);
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
   });
@@ -64,7 +72,9 @@ describe('the certificates of a cluster', () => {
     await losePower(lab, ...hosts);
     const { stdout } = await lab.slipway('certs', 'status', '-o', 'json');
     const { certificates } = JSON.parse(stdout) as { certificates: { host: string; days: number }[] };
-    expect(certificates.filter(({ host, days }) => host !== 'operator' && days >= 0)).toEqual([]);
+    const onHosts = certificates.filter(({ host }) => host !== 'operator');
+    expect(new Set(onHosts.map(({ host }) => host))).toEqual(new Set(hosts));
+    expect(onHosts.filter(({ days }) => days >= 0)).toEqual([]);
     expect((await lab.slipway('verify')).exitCode).toBe(1);
 
     await lab.ok('certs', 'renew', '--yes');
