@@ -7,6 +7,7 @@ import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import { refuseLostMembers } from '../../../src/phases/steps/drift.ts';
 import { packageStep } from '../../../src/phases/steps/step-ids.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
+import { driftOf } from '../../../src/verbs/drift.ts';
 import { contextOf } from './context.ts';
 import { digest, installed } from './installed.ts';
 
@@ -23,6 +24,7 @@ function cluster({ then = '', now = then, hosts = {} }: { then?: string; now?: s
 /** Without what only follows from the others. */
 const stepsOf = (context: Context) => makePlan(repair, context, context.states).steps.filter(({ accompanies }) => !accompanies);
 const drift = (context: Context): string[] => stepsOf(context).map(({ id, reason }) => `${id}: ${reason}`);
+const pending = (context: Context): number | undefined => driftOf({ context, states: context.states, stamps: {} }).pending;
 
 const unit =
   (name: string, change: Partial<HostState['units'][string]>): Change =>
@@ -195,6 +197,7 @@ describe('drift', () => {
   test('is an etcd without space, which is made room in before all else', () => {
     const full: Change = (state) => ({ ...state, probes: { ...state.probes, members: `${state.probes['members'] ?? ''}\nNOSPACE` } });
     expect(drift(cluster({ hosts: { 'cp-1': full } }))).toEqual(['cp-1/etcd/space: to be done']);
+    expect(pending(cluster({ hosts: { 'cp-1': full } }))).toBe(0);
   });
 
   test('a worker that was installed anew gets everything again; a member of etcd is refused', () => {
