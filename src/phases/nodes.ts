@@ -9,6 +9,7 @@ import { controlPlanes, isControlPlane, isNode, KUBECTL, leasesInEtcd, nodeTaint
 import { CONTROL_PLANE_TAINT, taintText } from '../config/taints.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
+import { wantedDigest } from '../engine/plan.ts';
 import { stepId, waiting, type Desired, type ScriptAction } from '../engine/step.ts';
 import { hasSettings, keysOf, linesOf, NODES_PROBE, nodesFrom, NODES_RECORD, registeredNodes, type NodeSettings } from '../view/nodes.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
@@ -28,16 +29,7 @@ export const nodes: Phase<Context> = {
     const registers = planned
       .filter(hasLostItsNode(context))
       .map((host) => waiting(registerAgain(host), { after: [apiStep(observer), readmitStep(observer), reloadStep(host)] }));
-    const groups = groupAlike(planned.filter(isNode), leftOn(context));
-    const settings = groups.map(({ hosts, left }): Desired => ({
-      id: stepId(observer.name, 'nodes', hosts[0]!.name),
-      host: observer.name,
-      summary: `set labels and taints of ${several(hosts.map(({ name }) => name))}`,
-      action: applySettings(hosts, left),
-      // A node whose units do not come up is left out, and the others have theirs.
-      needs: hosts.map(readyStep),
-      after: [apiStep(observer), ...hosts.map(registerStep)],
-    }));
+    const settings = groupAlike(planned.filter(isNode), leftOn(context)).flatMap((group) => settingSteps(context, observer, group));
     return [
       ...registers,
       ...settings,
@@ -45,6 +37,50 @@ export const nodes: Phase<Context> = {
     ];
   },
 };
+
+/** Hosts with the same labels and taints, wanted and left: one call of kubectl serves all of them. */
+interface Alike {
+  hosts: readonly Host[];
+  left: readonly string[];
+}
+
+/**
+ * What the observer has recorded is of a whole group, and says nothing once a host has joined or left it, or another control plane is the observer. So nodes
+ * that have lost what they had get a step of their own, which is drift whatever is pending for the others.
+ */
+function settingSteps(context: Context, observer: Host, { hosts: all, left }: Alike): Desired[] {
+  const stepFor = (hosts: readonly Host[], slug: string): Desired => ({
+    id: stepId(observer.name, 'nodes', slug),
+    host: observer.name,
+    summary: `set labels and taints of ${several(hosts.map(({ name }) => name))}`,
+    action: applySettings(hosts, left),
+    // A node whose units do not come up is left out, and the others have theirs.
+    needs: hosts.map(readyStep),
+    after: [apiStep(observer), ...hosts.map(registerStep)],
+  });
+  const { name } = all[0]!;
+  const lost = all.filter(hasLostItsSettings(context));
+  if (lost.length === 0) return [stepFor(all, name)];
+  const rest = all.filter((host) => !lost.includes(host));
+  return [
+    { ...stepFor(lost, `${name}/again`), drift: true },
+    ...(rest.length === 0 ? [] : [{ ...stepFor(rest, name), wanted: wantedDigest(stepFor(all, name)) }]),
+  ];
+}
+
+/** The cluster remembers the keys that were set, and not their values: another value may be a wish of the cluster file. */
+function hasLostItsSettings(context: Context): (host: Host) => boolean {
+  const registered = registeredNodes(context);
+  const registersAgain = hasLostItsNode(context);
+  return (host) => {
+    if (registered === undefined) return false;
+    const node = registered.get(host.name);
+    // A kubelet that is down registers its node when it is started.
+    if (node === undefined) return isLoaded(context, host, 'kubelet.service');
+    const [has, wanted] = [keysOf(node), keysOf(settingsOf(host))];
+    return wanted.some((key) => !has.includes(key)) && (registersAgain(host) || node.ours.join(' ') === wanted.join(' '));
+  };
+}
 
 const hasNewServersOnly = (context: Context): boolean =>
   !controlPlanes(context.cluster).some((host) => isLoaded(context, host, `${kubeApiserver.name}.service`));
@@ -160,8 +196,7 @@ function leftOn(context: Context): (host: Host) => string[] {
   };
 }
 
-/** Hosts with the same labels and taints, wanted and left: one call of kubectl serves all of them. */
-function groupAlike(hosts: readonly Host[], leftOf: (host: Host) => string[]): { hosts: Host[]; left: readonly string[] }[] {
+function groupAlike(hosts: readonly Host[], leftOf: (host: Host) => string[]): Alike[] {
   const groups = groupBy(hosts, (host) => JSON.stringify([settingsOf(host), leftOf(host)]));
   return [...groups.values()].map((alike) => ({ hosts: alike, left: leftOf(alike[0]!) }));
 }

@@ -47,6 +47,8 @@ export const userManifests: Phase<Context> = {
           lines: [`manifests ${digest}`, ...objects.map((object) => `object ${presence(object)}`)],
         },
       },
+      // The cluster knows it whichever control plane has applied them.
+      ...(found.manifests === digest ? { drift: true } : {}),
       // What the user's own may need.
       after: addonSteps(context),
     };

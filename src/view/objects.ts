@@ -61,6 +61,8 @@ export interface AppliedObjects {
   /** Digest of each manifest as it was last applied, by its name. */
   applied: ReadonlyMap<string, string>;
   owners: readonly Owner[];
+  /** Digest of the user's own manifests, where all of them were applied. */
+  manifests: string | undefined;
   /** Of the user's own manifests: every object that was applied, as one line of JSON each. Whoever may write the record may write anything there. */
   recorded: readonly string[];
   /** Of those, as `VERSION KIND NAMESPACE/NAME` without the namespace `default`, what is there. */
@@ -79,6 +81,7 @@ export const appliedObjects = once(({ probes }: Pick<HostState, 'probes'>): Appl
     unreadable: lines.includes(UNREADABLE),
     applied: new Map(after('applied').map((line) => line.split(' ') as [string, string])),
     owners: after('owner').flatMap((line) => parseJson(line, ownerSchema) ?? []),
+    manifests: after('manifests')[0],
     recorded: lines.filter((line) => line.startsWith('{')),
     present: new Set(after('object')),
     made: new Set(after('made object')),

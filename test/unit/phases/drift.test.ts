@@ -1,7 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { repair } from '../../../playbooks/repair.ts';
+import { sha256Of } from '../../../src/base/digest.ts';
 import { etcdStore } from '../../../src/components/flanneld.ts';
+import { parseManifests } from '../../../src/config/manifests.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import { refuseLostMembers } from '../../../src/phases/steps/drift.ts';
@@ -182,7 +184,7 @@ describe('drift', () => {
 
   test('a node that is gone from the API is registered again', () => {
     const gone: Change = (state) => ({ ...state, probes: { ...state.probes, nodes: state.probes['nodes']!.replace(/.* w-1 .*\n?/g, '') } });
-    expect(stepsOf(cluster({ hosts: { 'cp-1': gone } })).map(({ id }) => id)).toEqual(['w-1/nodes/register', 'cp-1/nodes/w-1']);
+    expect(stepsOf(cluster({ hosts: { 'cp-1': gone } })).map(({ id }) => id)).toEqual(['w-1/nodes/register', 'cp-1/nodes/w-1/again']);
   });
 
   test('a node that was deleted and is back without its lease is registered again', () => {
@@ -198,6 +200,42 @@ describe('drift', () => {
     const full: Change = (state) => ({ ...state, probes: { ...state.probes, members: `${state.probes['members'] ?? ''}\nNOSPACE` } });
     expect(drift(cluster({ hosts: { 'cp-1': full } }))).toEqual(['cp-1/etcd/space: to be done']);
     expect(pending(cluster({ hosts: { 'cp-1': full } }))).toBe(0);
+  });
+
+  describe('of what is in the cluster, where the observer has no record of it', () => {
+    /** As after a join or a removal. */
+    const told =
+      (probe: string, change: (text: string) => string): Change =>
+      (state) => ({
+        ...state,
+        recorded: Object.fromEntries(Object.entries(state.recorded).filter(([id]) => !id.includes('/nodes/'))),
+        probes: { ...state.probes, [probe]: change(state.probes[probe]!) },
+      });
+    const lacking = (lines: RegExp): Change => told('nodes', (text) => text.replace(lines, ''));
+    const summaries = (hosts: Record<string, Change>): string[] => stepsOf(cluster({ hosts })).map(({ summary }) => summary);
+
+    test('is the labels of a node that was deleted, whether or not its kubelet runs', () => {
+      const gone = { 'cp-1': lacking(/.* w-2 .*/g) };
+      expect(summaries(gone)).toEqual(['register the node w-2 again', 'set labels and taints of w-2']);
+      expect(pending(cluster({ hosts: gone }))).toBe(0);
+      expect(summaries({ ...gone, 'w-2': unit('kubelet.service', { active: 'inactive' }) })).toContain('set labels and taints of w-2');
+    });
+
+    test('is a label that was taken away, and not one that was never set', () => {
+      const context = cluster({
+        hosts: { 'cp-1': told('nodes', (text) => `${text.replace(/(label w-.|ours w-1) .*/g, '')}\nready w-1 True\nready w-2 True`) },
+      });
+      expect(stepsOf(context).map(({ summary }) => summary)).toEqual(['set labels and taints of w-2']);
+      expect(pending(context)).toBe(1);
+    });
+
+    test('is an object of your manifests that was deleted, while their files are the same', () => {
+      const manifests = parseManifests([{ path: 'a.yaml', text: 'apiVersion: v1\nkind: ConfigMap\nmetadata: { name: a }\n' }]);
+      const after = (applied: string): string[] =>
+        drift({ ...cluster({ hosts: { 'cp-1': told('objects', (text) => `${text}\nmanifests ${sha256Of(applied)}`) } }), manifests });
+      expect(after(manifests.text)).toEqual(['cp-1/user-manifests/apply: not so: object v1 ConfigMap /a']);
+      expect(after('another text')).toEqual([]);
+    });
   });
 
   test('a worker that was installed anew gets everything again; a member of etcd is refused', () => {
