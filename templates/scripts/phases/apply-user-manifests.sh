@@ -6,8 +6,18 @@ head -c "$BYTES" >"$s_f"
 s_unquoted() {
   sed -e 's/, got &.*//' -e 's/\(invalid map key\): .*/\1/' -e 's/\(cannot decode !![a-z]*\) .*/\1/' -e 't cut' -e b -e ':cut' -e q
 }
+# A plan that was made while the API was down does not know that they are applied, and what somebody has edited since is to stay. `s_applied` says `yes` then;
+# it fails where the API does not tell.
+s_applied() {
+  s_digest=$($KUBECTL -n kube-system get configmap "$RECORD" --ignore-not-found -o go-template='{{with .data}}{{.digest}}{{end}}') || return
+  if [ "$s_digest" != "$DIGEST" ] || printf '%s\n' "$WANTED" | grep -qvxFf "$s_f.before"; then return 0; fi
+  if printf '%s\n' "$WANTED" | $KUBECTL get -f - -o name >/dev/null 2>"$s_f.said"; then echo yes; return; fi
+  grep -q -e '(NotFound)' -e 'no matches for kind' "$s_f.said" || { cat "$s_f.said" >&2; return 1; }
+}
 s_apply() {
   $KUBECTL -n kube-system get configmap "$RECORD" --ignore-not-found -o go-template='{{with .data}}{{.objects}}{{end}}' >"$s_f.before" || return
+  s_is=$(s_applied) || return
+  [ "$s_is" != yes ] || return 0
   { cat "$s_f.before"; printf '%s\n' "$WANTED"; } | grep '^{' | sort -u >"$s_f.all"
   s_record '' "$s_f.all" || return
   $APPLY -f "$s_f" >/dev/null 2>"$s_f.said" || { s_unquoted <"$s_f.said"; return 1; }

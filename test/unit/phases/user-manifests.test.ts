@@ -1,4 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
@@ -153,6 +153,29 @@ describe('manifests of the cluster file', () => {
     await rm(directory, { recursive: true });
     expect(exitCode).toBe(1);
     expect(all.slice(-words.length)).toBe(words);
+  });
+
+  test.each([
+    ['nothing where the cluster has them', sha256Of(wanted.text), ':', false],
+    [
+      'nothing where it tells so at the second attempt',
+      sha256Of(wanted.text),
+      '[ -e asked ] || { : >asked; echo refused >&2; false; }',
+      false,
+    ],
+    ['all where it has another text', sha256Of('another'), ':', true],
+    ['all where an object is gone', sha256Of(wanted.text), 'echo "Error from server (NotFound): gone" >&2; false', true],
+  ])('that were planned while the API was down apply %s', async (_, digest, get, applies) => {
+    const directory = await mkdtemp(join(tmpdir(), 'slipway-manifests-'));
+    const objects = [recorded('Namespace', 'shop'), recorded('Secret', 'keys', 'shop'), recorded('ConfigMap', 'plain')].join('\n');
+    const kubectl = `kubectl() { case $* in
+  *.digest*) echo ${digest} ;; *.objects*) echo "$OBJECTS" ;; get*) ${get} ;; *' -f /'*) : >applied ;; *) cat ;;
+esac; }\n`;
+    const script = (planned(context)[0]!.action as ScriptAction).script.replaceAll(KUBECTL, 'kubectl').replaceAll(RUN, directory);
+    await execa('sh', ['-ec', kubectl + script], { input: wanted.text, env: { OBJECTS: objects }, cwd: directory });
+    const left = await readdir(directory);
+    await rm(directory, { recursive: true });
+    expect(left.includes('applied')).toBe(applies);
   });
 
   test('become scripts that a POSIX shell can read', async () => {
