@@ -163,6 +163,7 @@ export function certificateState(
     now: context.now,
     // What somebody has to sign first is not asked for while the old one is good.
     renewBeforeDays: signedElsewhere(context, spec.authority) && !isAnswered ? 0 : RENEW_BEFORE_DAYS,
+    keepsSpecification: context.keepsSpecifications,
   });
   const generation = issued?.generation ?? 0;
   const next = context.keepsCertificates ? generation : generation + 1;

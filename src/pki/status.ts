@@ -23,6 +23,8 @@ export interface CertificateQuestion {
   /** Milliseconds since 1970. */
   now: number;
   renewBeforeDays: number;
+  /** Other names and the like are no reason; another authority is. */
+  keepsSpecification?: boolean | undefined;
 }
 
 /** Whether a host's certificate must be issued anew, and why, in words for the plan. Decided from specification and inventory; nobody has the bytes. */
@@ -38,7 +40,8 @@ export function certificateStatus(question: CertificateQuestion): 'current' | { 
   if (hostKeySha256 === undefined) return { issue: `missing on host: ${spec.keyPath}` };
   if (hostCertificateSha256 !== issued.certificateSha256) return { issue: `differs from what was issued: ${spec.certificatePath}` };
   if (hostKeySha256 !== issued.keySha256) return { issue: `differs from what was issued: ${spec.keyPath}` };
-  if (issued.spec !== specDigest(spec, authority.generation)) return { issue: changeOf(spec, issued, authority.generation) };
+  const isKept = question.keepsSpecification && issued.issuedFor?.['authority'] === specFields(spec, authority.generation)['authority'];
+  if (!isKept && issued.spec !== specDigest(spec, authority.generation)) return { issue: changeOf(spec, issued, authority.generation) };
   return nearItsEnd(question, issued, authority);
 }
 

@@ -34,11 +34,11 @@ export function driftOf({ context: read, states }: Gathered<Context>): Compariso
   if (unread.some(({ host }) => isIndispensable(cluster, host)))
     return { drift: [], pending: undefined, notCompared: cluster.hosts.map(({ name }) => name) };
   const judged = ({ steps }: Plan): Plan['steps'] => steps.filter(({ host, accompanies }) => host !== OPERATOR && !accompanies);
-  const drift = judged(makePlan(repair, context, states));
+  const drift = judged(makePlan(repair, { ...context, keepsSpecifications: true }, states));
   const mended = new Set(drift.map(({ id }) => id));
   return {
     drift: drift.map(({ host, id, summary, reason }) => ({ host, step: id, found: reason, repair: summary })),
-    pending: judged(makePlan(apply, context, states)).filter(({ id }) => !mended.has(id)).length,
+    pending: judged(makePlan(apply, { ...context, keepsSpecifications: false }, states)).filter(({ id }) => !mended.has(id)).length,
     notCompared: unread.map(({ host }) => host.name),
   };
 }

@@ -43,7 +43,7 @@ export interface Planning extends Pick<VerbPipeline, 'playbook' | 'by' | 'gather
 }
 
 /** What is planned, and for whom. */
-export interface Wanted extends PlanningOptions, Pick<Context, 'upgrading' | 'rotating'> {
+export interface Wanted extends PlanningOptions, Pick<Context, 'upgrading' | 'rotating' | 'keepsSpecifications'> {
   /** The verb leaves versions alone: every host has what it runs, whatever the cluster file says. */
   keepsVersions?: boolean;
   /** etcd gets data of another time: today's manifests say nothing of what belongs there, and files of this machine may be lost. */
@@ -88,6 +88,7 @@ export function planning(
     acceptOutage,
     upgrading,
     keepsVersions = false,
+    keepsSpecifications,
     restoring = false,
     renewing,
     rotating,
@@ -136,6 +137,7 @@ export function planning(
         restoring,
         renewing: asked,
         rotating,
+        keepsSpecifications,
       };
       return { ...gathered, context: keepsVersions ? keepingVersions(context) : context };
     },

@@ -9,6 +9,8 @@ import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import { refuseLostMembers } from '../../../src/phases/steps/drift.ts';
 import { packageStep } from '../../../src/phases/steps/step-ids.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
+import { certificatesOf } from '../../../src/phases/issue-certificates.ts';
+import type { CertificateSpec } from '../../../src/pki/types.ts';
 import { driftOf } from '../../../src/verbs/drift.ts';
 import { contextOf } from './context.ts';
 import { digest, installed } from './installed.ts';
@@ -235,6 +237,40 @@ describe('drift', () => {
         drift({ ...cluster({ hosts: { 'cp-1': told('objects', (text) => `${text}\nmanifests ${sha256Of(applied)}`) } }), manifests });
       expect(after(manifests.text)).toEqual(['cp-1/user-manifests/apply: not so: object v1 ConfigMap /a']);
       expect(after('another text')).toEqual([]);
+    });
+  });
+
+  describe('beside another name for the certificate of the API', () => {
+    const wanting = (hosts: Record<string, Change> = {}): Context => ({
+      ...cluster({ hosts }),
+      cluster: contextOf('  api: { certSANs: [api.example.com] }').cluster,
+      keepsSpecifications: true,
+    });
+    const issued = (context: Context): string[] => stepsOf(context).flatMap(({ host, summary }) => (host === 'operator' ? [summary] : []));
+
+    test('is not that name', () => {
+      const context = { ...wanting(), keepsSpecifications: undefined };
+      expect(driftOf({ context, states: context.states, stamps: {} })).toMatchObject({ drift: [], pending: 2 });
+      expect(pending(wanting())).toBe(2);
+    });
+
+    test('is another certificate that is gone, which is issued alone', () => {
+      const [{ name, certificatePath }] = certificatesOf(wanting(), wanting().cluster.hosts[0]!) as [CertificateSpec];
+      expect(issued(wanting({ 'cp-1': without(certificatePath) }))).toEqual([`issue 1 certificate for cp-1 (${name})`]);
+    });
+
+    test('is that certificate near its end, or of a former authority', () => {
+      const context = wanting();
+      const { authorities } = context.inventory;
+      const inventory = {
+        ...context.inventory,
+        authorities: { ...authorities, kubernetes: { ...authorities.kubernetes!, generation: 2 } },
+      };
+      for (const due of [
+        { ...context, now: context.now + 300 * 86_400_000 },
+        { ...context, inventory },
+      ])
+        expect(issued(due)[0]).toMatch(/[( ]kube-apiserver[,)]/);
     });
   });
 

@@ -4,7 +4,7 @@ import type { HostState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { DOCUMENTS } from '../../../src/phases/issue-certificates.ts';
 import { authorities } from '../../../src/pki/types.ts';
-import { specDigest } from '../../../src/pki/status.ts';
+import { specDigest, specFields } from '../../../src/pki/status.ts';
 import { installedStates } from '../../helpers/installed-states.ts';
 
 /** A digest of 64 hex digits that a reader recognises. */
@@ -33,6 +33,7 @@ function install(fresh: Context): { context: Context; states: Record<string, Hos
         `${host.name}/${spec.name}`,
         {
           spec: specDigest(spec, 1),
+          issuedFor: specFields(spec, 1),
           generation: 1,
           certificateSha256: digest('1'),
           keySha256: digest('2'),
