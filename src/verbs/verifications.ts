@@ -6,14 +6,17 @@ import { plannedHosts, type Context } from '../phases/context/context.ts';
 import { keepingVersions } from '../phases/context/versions.ts';
 import { ours } from '../phases/reset/ours.ts';
 import { registerStep, revivedStep, unitStep } from '../phases/steps/step-ids.ts';
+import { warnOfLiveEdits } from './live-edits.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { verifyCluster } from './verify.ts';
 
 type Verification = (ended: Ended<Context>, open: OpenCluster) => Promise<void>;
 
 /** Every check of slipway verify; where nothing was done, what the gathering told. */
-export const everythingWorks: Verification = async ({ context, steps }, open) =>
-  verifyCluster(open, { context: withNewCertificates(context, open), quick: steps.length === 0 });
+export const everythingWorks: Verification = async ({ context, steps }, open) => {
+  warnOfLiveEdits({ context, steps }, open);
+  await verifyCluster(open, { context: withNewCertificates(context, open), quick: steps.length === 0 });
+};
 
 /** The same with the cluster services that are there: a join brings none. */
 export const theNewcomersWork: Verification = async (ended, open) =>
@@ -28,6 +31,7 @@ export const theRestWorks: Verification = async ({ context, steps }, open) => {
 
 /** Pods that try everything out would be more of a disturbance than most repairs; a node that was away is told by nothing less. */
 export const whatWasMendedWorks: Verification = async ({ context, steps, readAgain }, open) => {
+  warnOfLiveEdits({ context, steps }, open);
   const nodesConcerned = steps.some(({ id, host }) =>
     [unitStep({ name: host }, kubelet), registerStep({ name: host }), revivedStep({ name: host }, 'node')].includes(id),
   );

@@ -3,11 +3,18 @@ import { sha256Of } from '../../base/digest.ts';
 import { bug } from '../../base/errors.ts';
 import { oncePerText } from '../../base/once.ts';
 import { sh } from '../../base/quote.ts';
+import type { HostState } from '../state.ts';
 import type { Content, FileAction } from '../step.ts';
 import type { Kind } from './action.ts';
 
 /** Most files are the same on every host. */
 const digestOfText = oncePerText(sha256Of);
+
+const digestOfContent = (content: Content): string | undefined => ('text' in content ? digestOfText(content.text) : content.sha256);
+
+/** Whether who read that path may have read something else than is to be there. */
+export const isOfOtherBytes = ({ path, content }: FileAction, { files, links }: HostState): boolean =>
+  path in files ? files[path]!.sha256 !== digestOfContent(content) : path in links;
 
 /** A unit of systemd, whose state before we came is noted. */
 const isUnitFile = (path: string): boolean => /\/systemd\/system\/[^/]+$/.test(path);
@@ -28,7 +35,7 @@ export const file: Kind<FileAction> = {
     if (!found && state.directories[path]) return 'is a directory, should be a file';
     if (!found) return state.links[path] === undefined ? 'missing' : once ? undefined : 'is a link, should be a file';
     if (once) return undefined;
-    const wanted = 'text' in content ? digestOfText(content.text) : content.sha256;
+    const wanted = digestOfContent(content);
     if (wanted === undefined) return 'new content, known after issue';
     if (found.sha256 !== wanted) return 'content differs';
     if (found.mode !== mode) return `mode ${found.mode}, should be ${mode}`;
