@@ -98,4 +98,17 @@ describe('ufw', () => {
     ]);
     expect(await letIn(nodes)).toEqual([]);
   });
+
+  test.each([
+    'allow from 10.0.0.0/24 to any port 8472 proto udp',
+    "deny from 10.0.0.0/24 to any port 8472 proto udp comment 'not yet'",
+    'limit log-all from 10.0.0.0/24 to any port 8472 proto udp',
+    'route reject in on cni0 log from 10.244.0.0/16',
+  ])('keeps the rule of an administrator: %s', async (rule) => {
+    await writeFile(join(directory, 'bin/rules'), `ufw ${rule}\n`);
+    // One less than where there is none.
+    expect(await letIn('10.0.0.0/24')).toHaveLength(4);
+    await letIn('10.0.0.0/16');
+    expect(await readFile(join(directory, 'bin/rules'), 'utf8')).toContain(`ufw ${rule}\n`);
+  });
 });
