@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { makePlan } from '../../../src/engine/plan.ts';
+import { OPENED_PORTS } from '../../../src/components/forwarding.ts';
 import { forwarding } from '../../../src/phases/forwarding.ts';
 import { contextOf, only } from '../../unit/phases/context.ts';
 
@@ -70,7 +71,7 @@ async function apply(network: string, { before = 0, mode = '' }: { before?: 0 | 
   const actions = makePlan(only(forwarding), context, context.states).steps.flatMap(({ host, action }) => (host === 'w-1' ? [action] : []));
   const action = actions.find((one) => one.kind === 'file' && one.path.endsWith('/apply'));
   const text = action?.kind === 'file' && 'text' in action.content ? action.content.text : '';
-  await writeFile(join(directory, 'apply'), text);
+  await writeFile(join(directory, 'apply'), text.replace(OPENED_PORTS, join(directory, 'ports')));
   await inside(
     'node',
     `exec unshare --mount sh -ec 'mount --bind "$2/lib" /var/lib; mkdir -p /var/lib/slipway/before; echo "$1" >/var/lib/slipway/before/sysctls
@@ -92,6 +93,8 @@ async function reaches(
   await inside(from, `ip address add ${as}/32 dev lo 2>/dev/null || :; busybox ping -c 1 -W 1 -I ${as} ${at} >/dev/null || :`);
   return (await arrived()) !== before;
 }
+
+const admit = (address: string): Promise<void> => writeFile(join(directory, 'ports'), `${address}/32 tcp 2379\n`);
 
 const rules = (): Promise<string> => inside('node', 'iptables -w -S');
 
@@ -123,6 +126,16 @@ describe('a host that drops what it does not know', () => {
     await apply('', { before: 1 });
     expect(await rules()).toContain('-P FORWARD ACCEPT');
   });
+});
+
+test('a host that has left is not admitted by a chain from when INPUT dropped', async () => {
+  await inside('node', 'iptables -w -P INPUT DROP');
+  await admit('10.0.0.12');
+  await apply('');
+  await inside('node', 'iptables -w -P INPUT ACCEPT');
+  await admit('10.0.0.13');
+  await apply('');
+  expect((await rules()).match(/SLIPWAY-INPUT -s \S+/g)).toEqual(['SLIPWAY-INPUT -s 10.0.0.13/32']);
 });
 
 test('nobody poses as a pod to pods', async () => {
