@@ -112,3 +112,23 @@ describe('ufw', () => {
     expect(await readFile(join(directory, 'bin/rules'), 'utf8')).toContain(`ufw ${rule}\n`);
   });
 });
+
+describe('the watcher', () => {
+  /** What it tells firewalld and systemd in one round, on a host with these two and no other program of a firewall. */
+  async function told(): Promise<string> {
+    const script = written(contextOf(), 'w-1', '/etc/slipway/forwarding/apply').replaceAll(/\/(etc|run)\//g, '/nonexistent/');
+    const host = `PATH=/nonexistent; exec 3>&1
+tell() { echo "$*" >&3; }; quiet() { :; }; sleep() { [ "$n" = 0 ]; }
+alias systemctl='tell systemctl' firewall-cmd='tell firewall-cmd' systemd-notify=quiet ip=quiet mkdir=quiet
+alias cat=/bin/cat grep=/bin/grep sed=/bin/sed tr=/usr/bin/tr sha256sum=/usr/bin/sha256sum
+`;
+    const { stdout } = await execa('/bin/sh', ['-c', host + script, 'apply', '--watch'], { reject: false });
+    return stdout;
+  }
+
+  test('does not reload a firewalld that has no files of ours', async () => {
+    const calls = await told();
+    expect(calls).toContain('systemctl is-active --quiet firewalld.service');
+    expect(calls).not.toContain('--reload');
+  });
+});
