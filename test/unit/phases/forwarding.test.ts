@@ -131,4 +131,10 @@ alias cat=/bin/cat grep=/bin/grep sed=/bin/sed tr=/usr/bin/tr sha256sum=/usr/bin
     expect(calls).toContain('systemctl is-active --quiet firewalld.service');
     expect(calls).not.toContain('--reload');
   });
+
+  test('does not take a missing iptables for flushed rules', async () => {
+    const calls = await told();
+    expect(calls).toContain('NeedDaemonReload');
+    expect(calls).not.toContain('kube-proxy');
+  });
 });
