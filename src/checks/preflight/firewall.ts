@@ -6,6 +6,9 @@ import type { Host } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { finding, isOurs, list, perHost, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
+const RELOAD =
+  'firewalld is reloaded for it and forgets what was set without --permanent, a port of SSH too: keep that first, with firewall-cmd --runtime-to-permanent.';
+
 /** Says what we will deal with, so that nobody is surprised by the plan, and refuses what we cannot. */
 export const firewall: PreflightCheck = {
   id: 'firewall',
@@ -25,7 +28,7 @@ export const firewall: PreflightCheck = {
         active.length > 0
           ? finding('warning', name, {
               what: `${list(active)} ${active.length === 1 ? 'is' : 'are'} active`,
-              hint: `It stays on: the plan has it let in ${opened(context, host)}, in its own language, and reset removes that.`,
+              hint: `It stays on: the plan has it let in ${opened(context, host)}, in its own language, and reset removes that.${found.firewalld ? ` ${RELOAD}` : ''}`,
             })
           : undefined,
         iptables.forwardPolicy === 'DROP'

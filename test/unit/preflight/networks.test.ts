@@ -336,7 +336,7 @@ describe('firewall', () => {
     const hint =
       'It stays on: the plan has it let in 10.0.0.0/24 on 10250/tcp and 8472/udp; pods (10.244.0.0/16) on 10250/tcp, in its own language, and reset removes that.';
     expect(findings({ facts: { 'w-1': firewall({ firewalld: true }), 'w-2': firewall({ ufw: true, nftablesService: true }) } })).toEqual([
-      `warning firewall [w-1] firewalld is active -> ${hint}`,
+      `warning firewall [w-1] firewalld is active -> ${hint} firewalld is reloaded for it and forgets what was set without --permanent, a port of SSH too: keep that first, with firewall-cmd --runtime-to-permanent.`,
       `warning firewall [w-2] ufw is active -> ${hint}`,
     ]);
   });
