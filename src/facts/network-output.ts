@@ -71,6 +71,10 @@ export function readSockets(lines: readonly string[]): Facts['listening'] {
   });
 }
 
+/** It may count and log, but asks nothing of a packet. templates/forwarding/apply.sh.hbs has the same for grep. */
+const LAST_DROPS_ALL =
+  /^last ((counter packets \d+ bytes \d+|log|prefix "[^"]*"|(level|group|flags( tcp| ip)?) [a-z\d,]+) )*(drop( comment .*)?|reject.*)$/;
+
 /** Base chains of `nft list chains`, some with their `last` rule; of `iptables -S` the policies, and rules of INPUT against all. */
 export function readChains(lines: readonly string[]): {
   forwardPolicy: 'ACCEPT' | 'DROP' | undefined;
@@ -94,7 +98,7 @@ export function readChains(lines: readonly string[]): {
     if (tableFamily !== undefined) [family, table] = [tableFamily, tableName!];
     else if (chainName !== undefined) chain = chainName;
     else if (hook !== undefined) see(hook, policy!);
-    else if (/^last (counter packets \d+ bytes \d+ )?(drop|reject.*)$/.test(line)) see('input', 'drop');
+    else if (LAST_DROPS_ALL.test(line)) see('input', 'drop');
     else if (builtin !== undefined) {
       [family, table, chain] = ['ip', 'filter', builtin];
       see(builtin.toLowerCase(), target!.toLowerCase());

@@ -243,6 +243,32 @@ ${rule === undefined ? '' : `nft 'add rule inet mine forward ${rule}'`}`,
     expect(await reaches('lan', 'office')).toBe(false);
   });
 
+  const mineListed = (): Promise<string> => inside('node', 'nft list table inet mine');
+
+  test.each([
+    ['log prefix "rest: " level info flags all counter drop', true],
+    ['drop comment "the rest"', true],
+    ['log prefix "mail: " tcp dport 25 drop', false],
+  ])('whose last is %s get ours: %s', async (rule, gets) => {
+    await mine('accept', rule);
+    await apply('');
+    expect((await mineListed()).includes('slipway')).toBe(gets);
+  });
+
+  test('have ours kept up to date, and taken away, when they drop no more', async () => {
+    const policy = (to: string): Promise<string> =>
+      inside('node', `nft 'add table inet mine; add chain inet mine input { type filter hook input priority 0; policy ${to}; }'`);
+    await policy('drop');
+    await admit('10.0.0.12');
+    await apply('');
+    await policy('accept');
+    await admit('10.0.0.13');
+    await apply('');
+    expect((await mineListed()).match(/saddr \S+/g)).toEqual(['saddr 10.0.0.13']);
+    await apply('', { mode: '--remove' });
+    expect(await mineListed()).not.toContain('slipway');
+  });
+
   test('get ours for pods where they drop, once', async () => {
     await mine('drop');
     await apply('');

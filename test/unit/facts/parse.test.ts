@@ -346,6 +346,14 @@ describe('what other hosts print', () => {
       ['mine'],
     ],
     ['table inet mine {\n\tchain in {\n\t\ttype filter hook input priority 0; policy accept;\nlast tcp dport 25 drop', []],
+    [
+      'table inet mine {\n\tchain in {\n\t\ttype filter hook input priority 0; policy accept;\nlast log prefix "in: " level info drop comment "rest"',
+      ['mine'],
+    ],
+    [
+      'table inet mine {\n\tchain in {\n\t\ttype filter hook input priority 0; policy accept;\nlast log prefix "in: " tcp dport 25 drop',
+      [],
+    ],
   ])('a rule against all that comes in counts as a policy does: %j', (chains, tables) => {
     expect(parse({ chains }).firewall.dropChains).toMatchObject(tables.map((table) => ({ table, hook: 'input' })));
   });
