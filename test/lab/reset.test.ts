@@ -15,7 +15,7 @@ mkdir -p /etc/cni/net.d /opt/cni/bin && echo mine >/etc/cni/README && chmod 0750
 iptables -w -N MINE && iptables -w -A MINE -s 192.0.2.0/24 -j DROP && iptables -w -I INPUT -j MINE && iptables -w -I FORWARD -s 198.51.100.7 -m comment --comment "not -j KUBE-FORWARD" -j DROP
 iptables -w -t nat -A POSTROUTING -s 192.0.2.0/24 -j MASQUERADE
 ip route add 198.18.77.0/24 dev lo
-sysctl -qw kernel.panic=3 net.ipv4.ip_forward=0`;
+sysctl -qw kernel.panic=3 net.ipv4.ip_forward=0 net.ipv4.conf.all.accept_redirects=0`;
 
 /** Waits until dpkg is between unpacking and the end. */
 const UNPACKED = `until dpkg-query -W -f '\${Package} \${db:Status-Status}\\n' | grep -qe unpacked -e 'haproxy installed'; do :; done`;
@@ -117,6 +117,7 @@ describe('reset', () => {
     ]);
     expect(await lab.on('w-1', `find /etc/containerd -type f; rm -r /etc/containerd`)).toBe(`${mirror}/hosts.toml`);
     expect(await changes()).toEqual(none);
+    expect(await lab.on('w-1', 'sysctl -n net.ipv4.conf.all.accept_redirects')).toBe('0');
   });
 
   test('finds nothing to do the second time', async () => {

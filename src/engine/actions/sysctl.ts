@@ -1,4 +1,4 @@
-import { quote, sh } from '../../base/quote.ts';
+import { quote, sh, type Shell } from '../../base/quote.ts';
 import type { SysctlAction } from '../step.ts';
 import type { Kind } from './action.ts';
 
@@ -13,8 +13,21 @@ export const sysctl: Kind<SysctlAction> = {
   shell: ({ settings }) =>
     Object.entries(settings)
       .map(([key, value]) => {
-        const path = `/proc/sys/${key.replaceAll('.', '/')}`;
-        return sh`[ -e ${path} ] || { echo ${`the kernel has no ${key}`}; exit 1; }; s_v=$(tr '\t' ' ' <${path}); [ "$s_v" = ${value} ] || { note sysctls ${key}="$s_v"; printf '%s\\n' ${value} >${quote(path)}; }`;
+        const path = pathOf(key);
+        return (
+          sh`[ -e ${path} ] || { echo ${`the kernel has no ${key}`}; exit 1; }; s_v=$(tr '\t' ' ' <${path}); [ "$s_v" = ${value} ] || { note sysctls ${key}="$s_v"; ` +
+          noteAlong(key) +
+          sh`printf '%s\\n' ${value} >${quote(path)}; }`
+        );
       })
       .join('\n'),
 };
+
+const pathOf = (key: string): string => `/proc/sys/${key.replaceAll('.', '/')}`;
+
+const REDIRECTS = 'net.ipv4.conf.all.accept_redirects';
+
+/** What the kernel changes along with a key, either way. It is noted behind that key, and so put back after it. */
+function noteAlong(key: string): Shell {
+  return key === 'net.ipv4.ip_forward' ? sh`note sysctls ${REDIRECTS}="$(cat ${pathOf(REDIRECTS)})"; ` : '';
+}

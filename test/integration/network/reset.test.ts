@@ -1,0 +1,23 @@
+import { expect, test } from '@jest/globals';
+import { execa } from 'execa';
+import { sysctl } from '../../../src/engine/actions/sysctl.ts';
+import { VAR } from '../../../src/engine/state.ts';
+import { restoreSystem } from '../../../src/phases/reset/scripts.ts';
+
+/** Runs where the network, the record and what systemd is told are nobody else's. */
+async function onHost(script: string): Promise<string> {
+  const host = `for d in /var/lib /run; do mount -t tmpfs tmpfs $d; done; mkdir -p ${VAR}/before; cd /proc/sys/net/ipv4
+systemctl() { :; }; note() { echo "$2" >>${VAR}/before/$1; }
+echo 0 >ip_forward`;
+  return (await execa('unshare', ['--net', '--mount', 'sh', '-ec', `${host}\n${script}`])).stdout;
+}
+
+const forward = sysctl.shell({ kind: 'sysctl', settings: { 'net.ipv4.ip_forward': '1' } }, []);
+
+test.each(['0', '1'])('accept_redirects is %s again when forwarding is switched off', async (value) => {
+  const said = await onHost(`echo ${value} >conf/all/accept_redirects
+${forward}
+${restoreSystem}
+cat ip_forward conf/all/accept_redirects`);
+  expect(said).toBe(`0\n${value}`);
+});
