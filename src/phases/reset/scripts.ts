@@ -39,11 +39,15 @@ const REMOVE = scriptOf('phases/reset/remove');
 export const endContainers = `${matches('s_is_mount', left('mounts', ' | '))}
 ${REMOVE}${scriptOf('phases/reset/end-containers', { OPT })}`;
 
-/** Links, routes and rules of flannel, kube-proxy, the kubelet, CNI plugins and ours. */
-export const undoNetwork = scriptOf('phases/reset/undo-network', {
-  ...{ LINKS: left('links'), ADDRESSES: left('addresses'), CHAINS: left('chains', '|'), TABLES: left('tables') },
-  ...{ VAR, BIN },
-});
+const RESTORE_SYSCTLS = scriptOf('phases/reset/restore-sysctls', { VAR });
+
+/** Links, routes and rules of flannel, kube-proxy, the kubelet, CNI plugins and ours. Forwarding ends before the rules go that keep it to pods. */
+export const undoNetwork =
+  RESTORE_SYSCTLS +
+  scriptOf('phases/reset/undo-network', {
+    ...{ LINKS: left('links'), ADDRESSES: left('addresses'), CHAINS: left('chains', '|'), TABLES: left('tables') },
+    ...{ VAR, BIN },
+  });
 
 /** Patterns of the shell for directories in which files of others stay. */
 const open: Shell = components.flatMap(({ openPaths = [] }) => openPaths.flatMap((path) => [path, `${path}/*`])).join(' | ');
@@ -54,7 +58,7 @@ ${matches('s_is_data', left('data', ' | '))}
 ${REMOVE}${scriptOf('phases/reset/restore-files', { VAR, OPT })}`;
 
 /** Users, kernel parameters and modules, and units of others. */
-export const restoreSystem = scriptOf('phases/reset/restore-system', { VAR });
+export const restoreSystem = RESTORE_SYSCTLS + scriptOf('phases/reset/restore-system', { VAR });
 
 /** Last: the record itself. */
 export const forget = REMOVE + scriptOf('phases/reset/forget', { VAR });

@@ -2,11 +2,12 @@ import { expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { sysctl } from '../../../src/engine/actions/sysctl.ts';
 import { VAR } from '../../../src/engine/state.ts';
-import { restoreSystem } from '../../../src/phases/reset/scripts.ts';
+import { restoreSystem, undoNetwork } from '../../../src/phases/reset/scripts.ts';
 
-/** Runs where the network, the record and what systemd is told are nobody else's. */
+/** Runs where the network, the record, our files and what systemd is told are nobody else's. */
 async function onHost(script: string): Promise<string> {
-  const host = `for d in /var/lib /run; do mount -t tmpfs tmpfs $d; done; mkdir -p ${VAR}/before; cd /proc/sys/net/ipv4
+  const host = `for d in /var/lib /run /etc/slipway /etc/cni /sys/class/net; do [ ! -d $d ] || mount -t tmpfs tmpfs $d; done
+mkdir -p ${VAR}/before; cd /proc/sys/net/ipv4
 systemctl() { :; }; note() { echo "$2" >>${VAR}/before/$1; }
 echo 0 >ip_forward`;
   return (await execa('unshare', ['--net', '--mount', 'sh', '-ec', `${host}\n${script}`])).stdout;
@@ -20,4 +21,8 @@ ${forward}
 ${restoreSystem}
 cat ip_forward conf/all/accept_redirects`);
   expect(said).toBe(`0\n${value}`);
+});
+
+test('a host forwards no more when the rules are gone that kept it to pods', async () => {
+  expect(await onHost(`${forward}\n${undoNetwork}\ncat ip_forward`)).toBe('0');
 });

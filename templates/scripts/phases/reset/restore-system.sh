@@ -1,4 +1,4 @@
-# Gives back users, kernel parameters and modules, and units of others that had names of ours. VAR has the record: `before` has what was there.
+# Gives back users, kernel modules, and units of others that had names of ours. VAR has the record: `before` has what was there.
 
 s_before=$VAR/before
 for s_u in $(cat "$s_before/users" 2>/dev/null); do
@@ -10,12 +10,6 @@ done
 for s_g in $(cat "$s_before/users" "$s_before/groups" 2>/dev/null); do
   grep -qsxF "$s_g" "$s_before/their-groups" || ! getent group "$s_g" >/dev/null || groupdel "$s_g"
 done
-if [ -f "$s_before/sysctls" ]; then
-  while IFS='=' read -r s_k s_v; do
-    s_k=/proc/sys/$(printf %s "$s_k" | tr . /)
-    [ ! -e "$s_k" ] || printf '%s\n' "$s_v" >"$s_k"
-  done <"$s_before/sysctls"
-fi
 # What is in use stays by itself; but br_netfilter counts nobody, and another's bridges may rely on it by now.
 for s_m in $(cat "$s_before/modules" 2>/dev/null); do
   # The kernel of a container is another's, whose bridges are not seen from here.
