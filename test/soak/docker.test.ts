@@ -54,6 +54,7 @@ describe('a host with docker, which drops what it does not forward itself', () =
     await lab.ok('verify');
     // Where docker finds forwarding switched on, it leaves the policy alone: a node forwards from the moment it boots.
     expect(difference(before, await lab.on('w-1', RULES)).filter((line) => line.startsWith('-'))).toEqual(['- :FORWARD DROP']);
+    expect(await lab.on('w-1', 'iptables -w -S FORWARD')).toContain('-A FORWARD -j SLIPWAY-OTHERS');
   });
 
   test('is given back with docker as it was', async () => {
@@ -61,6 +62,6 @@ describe('a host with docker, which drops what it does not forward itself', () =
     const processes = await lab.on('w-1', PROCESSES);
     await lab.ok('reset', '--confirm', lab.name);
     expect(await lab.on('w-1', PROCESSES)).toBe(processes);
-    expect(difference(before, await lab.on('w-1', RULES))).toEqual(['- :FORWARD DROP', '+ :FORWARD ACCEPT']);
+    expect(difference(before, await lab.on('w-1', RULES))).toEqual([]);
   });
 });

@@ -207,6 +207,17 @@ describe('a node with two networks', () => {
     expect(await reaches('lan', 'office')).toBe(true);
   });
 
+  test.each([
+    ['docker', 'DOCKER-USER', false],
+    ['its administrator', 'MINE', true],
+  ])('whose policy of DROP came from %s (%s) and is gone, is a router: %s', async (_, chain, routes) => {
+    await inside('node', `iptables -w -P FORWARD DROP; iptables -w -N ${chain}; iptables -w -A FORWARD -j ${chain}`);
+    await apply('', { before: 1 });
+    await inside('node', 'nft flush ruleset');
+    await apply('', { before: 1 });
+    expect([await reaches('lan', 'office'), await reaches('pod', 'far')]).toEqual([routes, true]);
+  });
+
   test('does what rules of its own say, whenever they came', async () => {
     await apply('');
     await inside('node', 'iptables -w -A FORWARD -i eth0 -o eth1 -j ACCEPT');

@@ -26,3 +26,8 @@ cat ip_forward conf/all/accept_redirects`);
 test('a host forwards no more when the rules are gone that kept it to pods', async () => {
   expect(await onHost(`${forward}\n${undoNetwork}\ncat ip_forward`)).toBe('0');
 });
+
+test('the policy that docker had set is back', async () => {
+  const said = await onHost(`echo '-P FORWARD DROP' >${VAR}/before/docker-policy\n${undoNetwork}\niptables -w -S FORWARD`);
+  expect(said).toBe('-P FORWARD DROP');
+});

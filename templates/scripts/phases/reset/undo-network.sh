@@ -3,6 +3,10 @@
 # LINKS are links, ADDRESSES those of the loopback interface, CHAINS are the beginnings of names of chains, with | between them, and TABLES are tables of nftables.
 # VAR is our directory, and BIN that of our programs.
 
+# The policy of FORWARD first: a chain of ours may stand in for it.
+for s_p in "$VAR/before/forward-policy" "$VAR/before/docker-policy"; do
+  [ ! -s "$s_p" ] || ! command -v iptables >/dev/null || iptables -w $(cat "$s_p")
+done
 [ ! -x /etc/slipway/forwarding/apply ] || /etc/slipway/forwarding/apply --remove
 # Where pods were, the host knows: the cluster file may name another network by now. What the kernel made for an address goes with its link, or is the host's own.
 for s_n in $(sed -n -e 's/^FLANNEL_NETWORK=//p' -e 's/^pods=//p' /run/flannel/subnet.env /etc/slipway/forwarding/apply 2>/dev/null | sort -u); do
@@ -26,7 +30,6 @@ for s_t in iptables ip6tables; do
   s_rules=$($s_t-save 2>/dev/null | awk -v kinds="$CHAINS" "$s_clean")
   case $s_rules in *-X*) printf '%s\n' "$s_rules" | $s_t-restore -w --noflush || exit 1 ;; esac
 done
-[ ! -s "$VAR/before/forward-policy" ] || iptables -w $(cat "$VAR/before/forward-policy")
 if command -v nft >/dev/null; then
   for s_t in $TABLES; do for s_f in ip ip6; do nft delete table $s_f "$s_t" 2>/dev/null || :; done; done
 fi
