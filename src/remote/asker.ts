@@ -1,3 +1,4 @@
+import { isSlipwayError } from '../base/errors.ts';
 import type { HostKeyQuestion, Prompts, SecretQuestion } from './target.ts';
 
 /** The questions of all connections of a run: one at a time, and the same one only once. */
@@ -24,7 +25,9 @@ function createAsker(prompts: Prompts): Asker {
   let last: Promise<unknown> = Promise.resolve();
   const inTurn = <T>(task: () => Promise<T>): Promise<T> => {
     const mine = last.then(task);
-    last = mine.catch(() => {});
+    // Who has interrupted one question wants none of the others.
+    last = mine.catch((error: unknown) => (isSlipwayError(error) && error.code === 'ABORTED' ? mine : undefined));
+    last.catch(() => {});
     return mine;
   };
   const ask = sharing(prompts);

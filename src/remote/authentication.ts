@@ -9,6 +9,8 @@ export interface Authentication {
   next(left: unknown, partial: unknown, use: (method: AnyAuthMethod | false) => void): void;
   /** To be called after the handshake, before the first attempt. */
   listen(client: Client): void;
+  /** Rejects when the login is not to go on: the connection must then be ended. Never resolves, never unhandled. */
+  readonly givenUp: Promise<never>;
   failure(): SlipwayError | undefined;
   readonly offered: readonly string[];
   readonly certificates: readonly string[];
@@ -49,6 +51,9 @@ export async function authentication(target: Target, asker: Asker): Promise<Auth
   let passwordTried = false;
   let withheld = false;
   const unanswered: string[] = [];
+  let giveUp!: (reason: unknown) => void;
+  const givenUp = new Promise<never>((_, reject) => (giveUp = reject));
+  givenUp.catch(() => {});
 
   const password = async (): Promise<string | undefined> => {
     const answer = await asker.secret({ kind: 'password', subject: `${username}@${target.name}`, host: target.name });
@@ -98,15 +103,16 @@ export async function authentication(target: Target, asker: Asker): Promise<Auth
       }
       return list;
     };
-    answers().then(finish, () => finish([]));
+    answers().then(finish, giveUp);
   };
 
   return {
     next(_left, _partial, use) {
       const [left, partial] = last ?? [null, false];
-      method(left, partial).then(use, () => use(false));
+      method(left, partial).then(use, giveUp);
     },
     listen: (client) => onRefusal(client, (refusal) => (last = refusal)),
+    givenUp,
     failure: keys.failure,
     offered: keys.offered,
     certificates: keys.certificates,

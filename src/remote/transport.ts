@@ -2,7 +2,7 @@ import { connect as connectTcp, Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NodeSSH } from 'node-ssh';
-import { messageOf, type SlipwayError } from '../base/errors.ts';
+import { isSlipwayError, messageOf, type SlipwayError } from '../base/errors.ts';
 import { patienceWithAddresses } from '../base/patience.ts';
 import { onAbort } from './abort.ts';
 import { usualAlgorithms } from './algorithms.ts';
@@ -141,8 +141,8 @@ async function dialOnce(target: Target, options: DialOptions, progress: { handsh
       auth.listen(client);
     });
     client.on('change password', () => fail(passwordExpired(target)));
-    const loggedIn = connecting.catch((error: unknown) => {
-      throw auth.failure() ?? handshakeError(target, error, auth);
+    const loggedIn = Promise.race([connecting, auth.givenUp]).catch((error: unknown) => {
+      throw auth.failure() ?? (isSlipwayError(error) ? error : handshakeError(target, error, auth));
     });
     await Promise.race([failed, loggedIn]);
     return link(target, ssh, { ...options, socket: sock });

@@ -5,7 +5,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import { isSlipwayError, type SlipwayError } from '../../../src/base/errors.ts';
+import { isSlipwayError, SlipwayError } from '../../../src/base/errors.ts';
 import type { ConnectOptions } from '../../../src/remote/connect.ts';
 import type { Prompts, Target } from '../../../src/remote/target.ts';
 import { prompts as promptsOf } from '../../../src/cli/ask/prompts.ts';
@@ -250,6 +250,16 @@ describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (meth
     const server = await serverWith({ methods: [method], password: 'hunter2' });
     expect(await refusal(server.target())).toMatchObject({ code: 'AUTH_REFUSED' });
     expect(server.credentials).toEqual(method === 'password' ? [] : ['keyboard-interactive ']);
+  });
+
+  test('that is interrupted at its question is told as that, and no other host asks', async () => {
+    const server = await serverWith({ methods: [method], password: 'hunter2' });
+    const prompts = person(() => {
+      throw new SlipwayError('nothing was changed', { code: 'ABORTED', category: 'aborted' });
+    });
+    const errors = await Promise.all(['a', 'b', 'c'].map((name) => refusal(server.target({ name }), { prompts })));
+    expect(errors.map(({ code }) => code)).toEqual(['ABORTED', 'ABORTED', 'ABORTED']);
+    expect([prompts.questions.length, server.credentials]).toEqual([1, []]);
   });
 
   test('follows the key where the server wants both', async () => {
