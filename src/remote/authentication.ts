@@ -98,8 +98,12 @@ export async function authentication(target: Target, asker: Asker): Promise<Auth
         const wanted = !passwordTried && passwordPrompt.test(prompt);
         const subject = `${username}@${target.name} ${prompt}`;
         const answer = wanted ? await password() : await asker.secret({ kind: 'answer', subject, host: target.name });
-        if (answer === undefined && !wanted) unanswered.push(prompt);
-        list.push(answer ?? '');
+        if (answer === undefined) {
+          unanswered.push(prompt);
+          // PAM counts an empty answer as a failure, towards locking the account; who hangs up is not counted.
+          throw Object.assign(new Error('a question has no answer'), { level: 'client-authentication' });
+        }
+        list.push(answer);
       }
       return list;
     };

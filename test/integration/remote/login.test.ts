@@ -249,7 +249,7 @@ describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (meth
   test('is not tried when nobody can be asked', async () => {
     const server = await serverWith({ methods: [method], password: 'hunter2' });
     expect(await refusal(server.target())).toMatchObject({ code: 'AUTH_REFUSED' });
-    expect(server.credentials).toEqual(method === 'password' ? [] : ['keyboard-interactive ']);
+    expect(server.credentials).toEqual([]);
   });
 
   test('that is interrupted at its question is told as that, and no other host asks', async () => {
@@ -330,11 +330,11 @@ describe('a login that asks for more than the password', () => {
     await works(server.target(), { prompts: person(({ kind }) => (kind === 'password' ? 'hunter2' : '123456')) });
   });
 
-  test('is told nothing but the password by the environment, and the refusal says what was asked', async () => {
+  test('is told nothing where the environment has only the password, and the refusal says what was asked', async () => {
     const server = await serverWith({ methods: ['keyboard-interactive'], questions: { [code]: '123456', 'Password: ': 'hunter2' } });
     const error = await refusal(server.target(), { prompts: fromEnvironment({ SLIPWAY_SSH_PASSWORD: 'hunter2' }) });
     expect(error.message).toContain(`nobody could answer "${code.trim()}"`);
-    expect(server.credentials).toEqual(['keyboard-interactive  hunter2']);
+    expect(server.credentials).toEqual([]);
   });
 });
 
