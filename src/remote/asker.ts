@@ -1,9 +1,11 @@
 import { isSlipwayError } from '../base/errors.ts';
+import { passwordTrials, userOf, type Verdict } from './password-trials.ts';
 import type { HostKeyQuestion, Prompts, SecretQuestion } from './target.ts';
 
 /** The questions of all connections of a run: one at a time, and the same one only once. */
 export interface Asker {
-  secret(question: SecretQuestion): Promise<string | undefined>;
+  /** With the `verdict` that its host will give, a password comes only when it may be sent there: see passwordTrials. */
+  secret(question: SecretQuestion, verdict?: Promise<Verdict>): Promise<string | undefined>;
   hostKey(question: HostKeyQuestion): Promise<boolean>;
   /** Runs something else that may wait for a person, such as an agent that wants its key to be touched. */
   waitFor<T>(task: () => Promise<T>): Promise<T>;
@@ -32,13 +34,16 @@ function createAsker(prompts: Prompts): Asker {
   };
   const ask = sharing(prompts);
   const secrets = new Map<string, Promise<string | undefined>>();
+  const mayBeSent = passwordTrials();
   return {
-    secret(question) {
+    async secret(question, verdict) {
       if (question.kind === 'answer') return inTurn(() => prompts.secret(question));
       const key = `${question.kind} ${question.subject}`;
       const answer = secrets.get(key) ?? inTurn(() => ask(question));
       secrets.set(key, answer);
-      return answer;
+      const secret = await answer;
+      if (secret !== undefined && verdict !== undefined) await mayBeSent(question, secret, verdict);
+      return secret;
     },
     hostKey: (question) => inTurn(() => prompts.hostKey(question)),
     waitFor: (task) => task(),
@@ -49,9 +54,9 @@ function createAsker(prompts: Prompts): Asker {
 function sharing(prompts: Prompts): Asker['secret'] {
   const firsts = new Map<string, { password: string; isForAll?: boolean }>();
   return async (question) => {
-    const { kind, subject, host } = question;
+    const { kind } = question;
     if (kind !== 'password' && kind !== 'sudo-password') return prompts.secret(question);
-    const user = subject.slice(0, -`@${host}`.length);
+    const user = userOf(question);
     const first = firsts.get(`${kind} ${user}`);
     if (first !== undefined) {
       first.isForAll ??= (await prompts.sameForAll?.({ kind, user })) ?? false;

@@ -2,6 +2,7 @@ import type { AnyAuthMethod, AuthenticationType, Client, Prompt } from 'ssh2';
 import type { SlipwayError } from '../base/errors.ts';
 import type { Asker } from './asker.ts';
 import { identities } from './identities.ts';
+import type { Verdict } from './password-trials.ts';
 import type { Target } from './target.ts';
 
 export interface Authentication {
@@ -42,7 +43,7 @@ function onRefusal(client: Client, listener: (refusal: Refusal) => void): void {
 const passwordPrompt = /^(?:\S+'s |(?:unix|ldap|login) |enter (?:your )?)?password(?: for \S+)?:?$/i;
 
 /** Keys first, then a password if the server takes one and somebody can be asked. Each is tried once: hosts lock accounts out. */
-export async function authentication(target: Target, asker: Asker): Promise<Authentication> {
+export async function authentication(target: Target, asker: Asker, verdict: Promise<Verdict>): Promise<Authentication> {
   const keys = await identities(target, asker);
   const username = target.user;
   const tried = new Set<string>();
@@ -56,7 +57,7 @@ export async function authentication(target: Target, asker: Asker): Promise<Auth
   givenUp.catch(() => {});
 
   const password = async (): Promise<string | undefined> => {
-    const answer = await asker.secret({ kind: 'password', subject: `${username}@${target.name}`, host: target.name });
+    const answer = await asker.secret({ kind: 'password', subject: `${username}@${target.name}`, host: target.name }, verdict);
     if (answer !== undefined) passwordTried = true;
     return answer;
   };

@@ -19,7 +19,7 @@ interface Hop {
 function askerOfHop(asker: Asker): Asker {
   return {
     ...asker,
-    secret: (question) => asker.secret(question.kind === 'password' ? { ...question, kind: 'jump-password' } : question),
+    secret: (question, verdict) => asker.secret(question.kind === 'password' ? { ...question, kind: 'jump-password' } : question, verdict),
   };
 }
 

@@ -66,6 +66,8 @@ export async function createLinkRunner(link: Link, context: LinkRunnerOptions): 
   };
 
   const greet = async (rights: Rights): Promise<void> => {
+    // A password that has waited for its turn is not sent after an interrupt.
+    if (context.signal?.aborted === true) throw aborted(host);
     // With a password the input must end after it, or sudo would wait for a better one.
     if (rights.password !== undefined) await cameUp(await shells.greeting(rights), rights);
     await cameUp(await shells.keepReserve(rights), rights);

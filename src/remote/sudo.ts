@@ -1,6 +1,7 @@
 import { isSlipwayError, type SlipwayError } from '../base/errors.ts';
 import type { Asker } from './asker.ts';
 import { passwordWithheld, remoteError } from './errors.ts';
+import { awaitedVerdict, verdictOf } from './password-trials.ts';
 import type { Become } from './script.ts';
 import type { Target } from './target.ts';
 
@@ -102,11 +103,18 @@ export async function findRights(target: Target, asker: Asker, greet: (rights: R
         cause: error,
       });
     }
-    const password = await asker.secret({ kind: 'sudo-password', subject: `${target.user}@${target.name}`, host: target.name });
+    const { verdict, tell } = awaitedVerdict();
+    const password = await asker.secret({ kind: 'sudo-password', subject: `${target.user}@${target.name}`, host: target.name }, verdict);
     if (password === undefined) throw error;
-    if (/[\n\r\0]/.test(password)) throw refusedError(target, { code: 1, text: 'authentication failed', sudo: true });
-    const paid: Rights = { become: 'sudo-password', password };
-    await greet(paid);
-    return paid;
+    try {
+      if (/[\n\r\0]/.test(password)) throw refusedError(target, { code: 1, text: 'authentication failed', sudo: true });
+      const paid: Rights = { become: 'sudo-password', password };
+      await greet(paid);
+      tell('accepted');
+      return paid;
+    } catch (failure) {
+      tell(verdictOf(failure));
+      throw failure;
+    }
   }
 }

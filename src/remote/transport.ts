@@ -12,6 +12,7 @@ import { aborted, connectionLost, remoteError } from './errors.ts';
 import { handshakeError, isClosed } from './handshake-error.ts';
 import { askCertificate } from './host-certificate.ts';
 import { hostKeyCheck } from './host-key.ts';
+import { awaitedVerdict, verdictOf } from './password-trials.ts';
 import type { Target } from './target.ts';
 import { tunnel } from './tunnel.ts';
 
@@ -55,7 +56,7 @@ export async function dial(target: Target, options: DialOptions): Promise<Link> 
     let questions = 0;
     const progress = { handshaken: false };
     const asker: Asker = {
-      secret: (question) => (questions++, options.asker.secret(question)),
+      secret: (question, verdict) => (questions++, options.asker.secret(question, verdict)),
       hostKey: (question) => (questions++, options.asker.hostKey(question)),
       waitFor: options.asker.waitFor,
     };
@@ -85,10 +86,11 @@ async function dialOnce(target: Target, options: DialOptions, progress: { handsh
   const forget = onAbort(options.signal, () => fail(aborted(target.name)));
   // A person may take longer to answer than a host: the time of questions does not count.
   const asker: Asker = {
-    secret: (question) => limit.outside(() => options.asker.secret(question)),
+    secret: (question, verdict) => limit.outside(() => options.asker.secret(question, verdict)),
     hostKey: (question) => limit.outside(() => options.asker.hostKey(question)),
     waitFor: (task) => limit.outside(() => options.asker.waitFor(task)),
   };
+  const password = awaitedVerdict();
   let socket: Duplex | undefined;
   try {
     const open = async (): Promise<Duplex> => {
@@ -104,7 +106,7 @@ async function dialOnce(target: Target, options: DialOptions, progress: { handsh
       return Promise.race([asking, failed]).finally(() => stream.destroy());
     };
     const hostKey = await hostKeyCheck(target, { confirm: asker.hostKey, warn: options.warn, certificate });
-    const auth = await authentication(target, asker);
+    const auth = await authentication(target, asker, password.verdict);
     const sock = await open();
     const ssh = new NodeSSH();
     let verifiedKey: Buffer | undefined;
@@ -145,8 +147,10 @@ async function dialOnce(target: Target, options: DialOptions, progress: { handsh
       throw auth.failure() ?? (isSlipwayError(error) ? error : handshakeError(target, error, auth));
     });
     await Promise.race([failed, loggedIn]);
+    password.tell('accepted');
     return link(target, ssh, { ...options, socket: sock });
   } catch (error) {
+    password.tell(verdictOf(error));
     socket?.on('error', () => {});
     socket?.destroy();
     throw error;

@@ -262,6 +262,27 @@ describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (meth
     expect([prompts.questions.length, server.credentials]).toEqual([1, []]);
   });
 
+  test('with a password that no host accepts is tried on three of them', async () => {
+    const server = await serverWith({ methods: [method], password: 'hunter2' });
+    const prompts = person(() => 'wrong');
+    const errors = await Promise.all([...'abcdef'].map((name) => refusal(server.target({ name }), { prompts })));
+    expect(server.credentials).toHaveLength(3);
+    expect(errors.map(({ code }) => code)).toEqual(Array(6).fill('AUTH_REFUSED'));
+    expect(errors.filter(({ message }) => /was not sent the password: \w, \w, \w refused it/.test(message))).toHaveLength(3);
+  });
+
+  test('goes on after two hosts that have another password', async () => {
+    const [odd, usual] = [
+      await serverWith({ methods: [method], password: 'other' }),
+      await serverWith({ methods: [method], password: 'hunter2' }),
+    ];
+    const prompts = person(() => 'hunter2');
+    for (const name of 'ab') await refusal(odd.target({ name }), { prompts });
+    await Promise.all([...'cdef'].map((name) => works(usual.target({ name }), { prompts })));
+    await refusal(odd.target({ name: 'g' }), { prompts });
+    await works(usual.target({ name: 'h' }), { prompts });
+  });
+
   test('follows the key where the server wants both', async () => {
     const server = await serverWith({ methods: ['publickey', method], all: true, password: 'hunter2' });
     await works(server.target(), { prompts: person(() => 'hunter2') });

@@ -144,6 +144,13 @@ describe('the sudo of this machine', () => {
     expect(error.evidence).toMatch(/1 incorrect password attempt|no password was provided/);
   });
 
+  test('with a password that no host accepts is tried on three of them', async () => {
+    const prompts = person('wrong');
+    const errors = await Promise.all([...'abcde'].map((name) => refusal({ ...host.target('paying'), name }, { prompts })));
+    expect(errors.map(({ code }) => code)).toEqual(Array(5).fill('SUDO_PASSWORD_WRONG'));
+    expect(errors.filter(({ message }) => message.includes('was not sent the sudo password'))).toHaveLength(2);
+  });
+
   test('with a password and nobody to ask is told', async () => {
     const error = await refusal(host.target('paying'));
     expect(error).toMatchObject({ code: 'SUDO_PASSWORD_NEEDED', hint: expect.stringContaining('NOPASSWD') });

@@ -40,3 +40,12 @@ test('nobody is asked where the environment has the password', async () => {
   const asker = askerFor(prompts(io, { options: { input: true, yes: false }, settle: () => Promise.reject(new Error('asked')) }));
   expect(await Promise.all(ofHosts('sudo-password').map((one) => asker.secret(one)))).toEqual(['hunter2', 'hunter2', 'hunter2']);
 });
+
+test('hosts that hang or fail for another reason keep a password from no other', async () => {
+  const asker = askerFor({ secret: async () => 'hunter2', hostKey: async () => false });
+  const [never, unknown] = [new Promise<never>(() => {}), Promise.resolve('unknown' as const)];
+  const answers = [never, never, unknown, unknown, unknown, unknown].map((verdict, i) =>
+    asker.secret(question('password', 'me', `h${i}`), verdict),
+  );
+  expect(await Promise.all(answers)).toEqual(Array(6).fill('hunter2'));
+});
