@@ -14,7 +14,7 @@ import { keyOf, withSharedLogin } from './hosts-input.ts';
 import { interview, settle } from './interview.ts';
 import { type Judge, judgeByPreflight } from './judge.ts';
 import { keptFor, type Kept } from './kept.ts';
-import { type Confidence, mendHosts, refuseFailures, secretOf } from './mend.ts';
+import { type Confidence, mendHosts, refuseFailures, forgetSecret, secretOf } from './mend.ts';
 import { checkFlags, type InitOptions, unanswerable } from './options.ts';
 import { type Probe, sshProbe } from './probe.ts';
 import type { Answers, Known } from './questions.ts';
@@ -65,6 +65,7 @@ export async function runInit(options: InitOptions, io: Io, parts: InitParts = {
     signal: stop.signal,
     accepted: confidence.accepted,
     secret: (question) => secretOf(confidence, question, secretFromEnvironment(io, question.kind)),
+    refused: (question) => forgetSecret(confidence, question),
   });
   try {
     const judge = parts.judge ?? judgeByPreflight;

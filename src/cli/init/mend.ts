@@ -15,7 +15,8 @@ import type { Seen, Survey } from './survey.ts';
 export interface Confidence {
   /** Keys that are good, as keyId gives them. */
   accepted: Set<string>;
-  secrets: Map<string, string>;
+  /** Undefined: what was tried there was refused. */
+  secrets: Map<string, string | undefined>;
   /** Hosts that stay in the file although nothing is known of them. */
   unseen: Set<string>;
   /** Hosts of which each is decided about by itself. */
@@ -35,7 +36,13 @@ export interface Mending {
 
 /** What somebody typed for this question, else what is `given` otherwise; whoever asks for the password of a login is also told it by sudo. */
 export function secretOf({ secrets }: Confidence, { kind, subject }: SecretQuestion, given?: string): string | undefined {
-  return secrets.get(`${kind} ${subject}`) ?? given ?? (kind === 'sudo-password' ? secrets.get(`password ${subject}`) : undefined);
+  if (secrets.has(`${kind} ${subject}`)) return secrets.get(`${kind} ${subject}`);
+  return given ?? (kind === 'sudo-password' ? secrets.get(`password ${subject}`) : undefined);
+}
+
+/** What a host has refused is not sent again unless somebody types it: it would count towards locking the account. No host sees a passphrase. */
+export function forgetSecret({ secrets }: Confidence, { kind, subject }: SecretQuestion): void {
+  if (kind !== 'passphrase') secrets.set(`${kind} ${subject}`, undefined);
 }
 
 /**

@@ -25,6 +25,8 @@ export interface SurveyOptions {
   accepted: ReadonlySet<string>;
   /** Passwords and passphrases that a person has typed. */
   secret(question: SecretQuestion): string | undefined;
+  /** What `secret` gave for this question has not let us in. */
+  refused(question: SecretQuestion): void;
 }
 
 interface Look {
@@ -34,7 +36,7 @@ interface Look {
   stop: AbortController;
 }
 
-export function createSurvey({ probe, signal, accepted, secret }: SurveyOptions): Survey {
+export function createSurvey({ probe, signal, accepted, secret, refused }: SurveyOptions): Survey {
   let cluster: Cluster | undefined;
   const looks = new Map<string, Look>();
   const listeners = new Set<() => void>();
@@ -51,6 +53,7 @@ export function createSurvey({ probe, signal, accepted, secret }: SurveyOptions)
       (host, result) => {
         const mine = started.get(host);
         if (mine !== undefined) mine.result = result;
+        if (result.kind === 'error' && result.wanted !== undefined) refused(result.wanted);
         changed();
       },
     );

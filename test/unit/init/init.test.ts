@@ -517,6 +517,21 @@ describe('hosts that fail', () => {
     expect(io.err() + readFileSync(file(), 'utf8')).not.toMatch(/horse/);
   });
 
+  test('are not sent a password again that they have refused', async () => {
+    const host = '10.0.0.12';
+    const probe = hosts({ [host]: [refused(host, 'password'), refused(host, 'password'), found(host)] });
+    const told: (string | undefined)[] = [];
+    const telling: Probe = (request, onResult) => {
+      if (request.hosts.includes(host)) told.push(request.secret({ kind: 'password', subject: `root@${host}`, host }));
+      return probe(request, onResult);
+    };
+    await run(
+      { ...two, '10.0.0.12: what now?': ['secret', 'again'], 'Password:': ['wrong-horse'] },
+      { probe: Object.assign(telling, probe) },
+    );
+    expect(told).toEqual([undefined, 'wrong-horse', undefined]);
+  });
+
   test('are told the passwords of the environment', async () => {
     const secrets = { SLIPWAY_SSH_PASSWORD: 'a', SLIPWAY_JUMP_PASSWORD: 'b', SLIPWAY_KEY_PASSPHRASE: 'c', SLIPWAY_SUDO_PASSWORD: 'd' };
     const probe = hosts();
