@@ -6,7 +6,7 @@ import type { Asker } from './asker.ts';
 import { remoteError } from './errors.ts';
 import { keyType } from './known-hosts.ts';
 import { keyFileIdentity, parseKey, type Identity } from './key-file.ts';
-import type { Target } from './target.ts';
+import { offersUsualKeys, type Target } from './target.ts';
 
 export interface Identities {
   /** One for each key, in order; a passphrase is asked for only when the server has accepted the key. */
@@ -26,21 +26,26 @@ const usualFiles = ['id_ed25519', 'id_ecdsa', 'id_rsa'];
 export async function identities(target: Target, asker: Asker): Promise<Identities> {
   const certificates: string[] = [...(target.certificates ?? [])];
   const agentKeys = await keysOfAgent(target, asker);
-  const explicit = target.identityFiles.length > 0;
-  const paths = explicit ? target.identityFiles : usualFiles.map((name) => join(homedir(), '.ssh', name));
-  const files: Identity[] = [];
   const problems: SlipwayError[] = [];
-  for (const path of paths) {
-    const identity = await keyFileIdentity(path, { target, asker, explicit, certificates }).catch((error: unknown) => {
-      // ssh_config often names files that this machine does not have: that matters only when nothing else is left to offer.
-      if (!isSlipwayError(error) || error.code !== 'KEY_UNUSABLE') throw error;
-      problems.push(error);
-      return undefined;
-    });
-    if (identity !== undefined) files.push(agentKeys.find((key) => key.publicKey.equals(identity.publicKey)) ?? identity);
-  }
-  const offeredByAgent = target.agent ? agentKeys : [];
-  const all = explicit ? [...files, ...offeredByAgent] : [...offeredByAgent, ...files];
+  const keysOfFiles = async (paths: readonly string[], explicit: boolean): Promise<Identity[]> => {
+    const files: Identity[] = [];
+    for (const path of paths) {
+      const identity = await keyFileIdentity(path, { target, asker, explicit, certificates }).catch((error: unknown) => {
+        // ssh_config often names files that this machine does not have: that matters only when nothing else is left to offer.
+        if (!isSlipwayError(error) || error.code !== 'KEY_UNUSABLE') throw error;
+        problems.push(error);
+        return undefined;
+      });
+      if (identity !== undefined) files.push(agentKeys.find((key) => key.publicKey.equals(identity.publicKey)) ?? identity);
+    }
+    return files;
+  };
+  const usual = offersUsualKeys(target) ? usualFiles.map((name) => join(homedir(), '.ssh', name)) : [];
+  const all = [
+    ...(await keysOfFiles(target.identityFiles, true)),
+    ...(target.agent ? agentKeys : []),
+    ...(await keysOfFiles(usual, false)),
+  ];
   const offered = all.filter((one, index) => all.findIndex((other) => other.publicKey.equals(one.publicKey)) === index);
   if (offered.length === 0 && problems[0] !== undefined) throw problems[0];
 

@@ -7,7 +7,7 @@ import { SlipwayError } from '../base/errors.ts';
 import { configuredAlgorithms, usualAlgorithms, type Algorithms } from './algorithms.ts';
 import { localUser } from './local-user.ts';
 import { particularHosts } from './ssh-config-files.ts';
-import type { HostKeyPolicy, Target } from './target.ts';
+import { offersUsualKeys, type HostKeyPolicy, type Target } from './target.ts';
 
 /** What the cluster file says about reaching a host; everything left out comes from ssh_config, then from OpenSSH's defaults. */
 export interface TargetFields {
@@ -168,7 +168,7 @@ async function resolveJumps(
     const ofCluster = fields.identityFile === undefined ? [] : [expandPath(fields.identityFile, { d: homedir() })];
     // Only the first hop is reached as ssh_config says; the others are reached through the hop before them.
     if (chain.length === 0) chain.push(...hop.jump);
-    chain.push({ ...hop, identityFiles: [...new Set([...hop.identityFiles, ...ofCluster])], jump: [] });
+    chain.push({ ...hop, identityFiles: [...new Set([...hop.identityFiles, ...ofCluster])], usualKeys: offersUsualKeys(hop), jump: [] });
   }
   return chain;
 }

@@ -15,6 +15,8 @@ export interface Target {
   user: string;
   /** Paths of private keys to offer, in order; `~` already expanded. Empty: agent, then the usual ~/.ssh/id_* files. */
   identityFiles: readonly string[];
+  /** Offer the usual files, after all other keys. Default: where `identityFiles` is empty. */
+  usualKeys?: boolean | undefined;
   /** Offer the keys of the agent at SSH_AUTH_SOCK. */
   agent: boolean;
   /** The socket of another agent than the one at SSH_AUTH_SOCK; `none`: no agent at all. */
@@ -35,6 +37,8 @@ export interface Target {
   jump: readonly Target[];
   connectTimeoutMs: number;
 }
+
+export const offersUsualKeys = ({ usualKeys, identityFiles }: Target): boolean => usualKeys ?? identityFiles.length === 0;
 
 export interface HostKeyQuestion {
   host: string;

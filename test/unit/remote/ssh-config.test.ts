@@ -163,8 +163,8 @@ describe('jump hosts', () => {
       jump: ['op@b1:2201', 'b2', '[fe80::1]:23', 'ssh://x@b4'],
     });
     expect(jump).toMatchObject([
-      { name: 'b1', user: 'op', address: 'b1', port: 2201, identityFiles: [home('mine')], become: 'none', jump: [] },
-      { name: 'b2', user: 'bastion', address: 'b2.example', port: 22, identityFiles: [home('b2'), home('mine')] },
+      { name: 'b1', user: 'op', address: 'b1', port: 2201, identityFiles: [home('mine')], usualKeys: true, become: 'none', jump: [] },
+      { name: 'b2', user: 'bastion', address: 'b2.example', port: 22, identityFiles: [home('b2'), home('mine')], usualKeys: false },
       { address: 'fe80::1', port: 23 },
       { address: 'b4', user: 'x' },
     ]);
