@@ -21,6 +21,8 @@ function isClosedText(message: string): boolean {
   return message === closedEarly || message === closed;
 }
 
+const isTooMany = (error: unknown): boolean => /too many authentication failures/i.test(messageOf(error));
+
 /** Whether the other side hung up during the login. */
 export function isClosed(error: unknown): boolean {
   return (
@@ -35,7 +37,7 @@ export function handshakeError(target: Target, error: unknown, auth?: Authentica
   const message = messageOf(error);
   const { code, level } = (typeof error === 'object' && error !== null ? error : {}) as { code?: unknown; level?: unknown };
   const place = `${target.name} (${target.address} port ${target.port})`;
-  if (level === 'client-authentication' || /too many authentication failures/i.test(message)) return authRefused(target, auth, error);
+  if (level === 'client-authentication' || isTooMany(error)) return authRefused(target, auth, error);
   if (/no matching/i.test(message)) {
     return remoteError(target.name, 'SSH_NO_COMMON_ALGORITHM', {
       message: `${place} and Slipway have no SSH algorithm in common: ${message}`,
@@ -62,7 +64,9 @@ export function handshakeError(target: Target, error: unknown, auth?: Authentica
 
 function authRefused(target: Target, auth: Authentication | undefined, cause: unknown): SlipwayError {
   const login = `${target.user}@${target.name}`;
-  if (auth !== undefined && auth.certificates.length > 0) {
+  // A certificate beside a key may be for other hosts: it is blamed only where nothing but keys could have helped.
+  const onlyKeys = auth?.accepted().every((method) => method !== 'password' && method !== 'keyboard-interactive');
+  if (auth !== undefined && auth.certificates.length > 0 && onlyKeys === true && !isTooMany(cause)) {
     return remoteError(target.name, 'AUTH_CERTIFICATE_UNSUPPORTED', {
       message: `${login} refused the login, and OpenSSH certificates cannot be used`,
       cause,
@@ -81,14 +85,20 @@ function authRefused(target: Target, auth: Authentication | undefined, cause: un
       .map((prompt) => `; nobody could answer "${prompt}"`)
       .join('') ?? '';
   const accepted = auth !== undefined && auth.accepted().length > 0 ? `; the server accepts: ${auth.accepted().join(', ')}` : '';
+  const hungUp = isTooMany(cause) ? '; it hung up: Too many authentication failures' : '';
+  const unused = [...(auth?.problems ?? []), ...(auth?.certificates ?? []).map((path) => `${path} is a certificate`)];
+  const fewer =
+    isTooMany(cause) && auth?.passwordTried() !== true
+      ? 'Offer fewer keys: set IdentitiesOnly yes for the host in ssh_config, or PubkeyAuthentication no where it wants a password. '
+      : '';
   const next =
     auth === undefined || auth.offered.length === 0
       ? 'Name a private key as ssh.identityFile, or start an agent and add a key with ssh-add.'
       : `Check the user, and that the public key is in ~${target.user}/.ssh/authorized_keys on the host.`;
   return remoteError(target.name, 'AUTH_REFUSED', {
-    message: `${login} refused the login (${offered}${password}${asked}${accepted})`,
+    message: `${login} refused the login (${offered}${password}${asked}${hungUp}${accepted})`,
     cause,
-    evidence: auth === undefined || auth.problems.length === 0 ? undefined : auth.problems.join('\n'),
-    hint: `${next} FIDO keys (sk-*) and certificates cannot be used, not even from an agent.`,
+    evidence: unused.length === 0 ? undefined : unused.join('\n'),
+    hint: `${fewer}${next} FIDO keys (sk-*) and certificates cannot be used, not even from an agent.`,
   });
 }

@@ -45,7 +45,8 @@ const longestChain = 8;
 
 /**
  * The target with explicit field over ssh_config over OpenSSH's default. Of ssh_config these count: HostName, User, Port, IdentityFile,
- * IdentityAgent, IdentitiesOnly, ProxyJump, HostKeyAlias, UserKnownHostsFile, GlobalKnownHostsFile, RevokedHostKeys, ConnectTimeout, KexAlgorithms, Ciphers, MACs,
+ * IdentityAgent, IdentitiesOnly, PubkeyAuthentication, PreferredAuthentications (whether it has publickey),
+ * ProxyJump, HostKeyAlias, UserKnownHostsFile, GlobalKnownHostsFile, RevokedHostKeys, ConnectTimeout, KexAlgorithms, Ciphers, MACs,
  * HostKeyAlgorithms, as `ssh -G` prints them; without ssh only the defaults.
  * Throws SSH_CONFIG_INVALID, SSH_CONFIG_UNSUPPORTED (ProxyCommand, no algorithm that is known here), ADDRESS_INVALID.
  */
@@ -86,7 +87,8 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
       hint: 'Name the host in between as ssh.jump, or use ProxyJump in ssh_config.',
     });
   }
-  const configured = configuredKeys(config, await builtInSettings(fields), path);
+  const withKeys = wantsKeys(one);
+  const configured = withKeys ? configuredKeys(config, await builtInSettings(fields), path) : [];
   const agentSocket = one('identityagent');
   const known = [
     ...(one('userknownhostsfile')?.split(' ') ?? defaultKnownHosts()),
@@ -102,7 +104,8 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
     port,
     user,
     identityFiles: fields.identityFile === undefined ? configured : [path(fields.identityFile)],
-    agent: agentSocket !== 'none' && one('identitiesonly') !== 'yes',
+    ...(withKeys ? {} : { usualKeys: false }),
+    agent: withKeys && agentSocket !== 'none' && one('identitiesonly') !== 'yes',
     ...(agentSocket === undefined || agentSocket === 'SSH_AUTH_SOCK' ? {} : { agentSocket: path(agentSocket) }),
     ...(certificates.length === 0 ? {} : { certificates }),
     ...(Object.keys(algorithms).length === 0 ? {} : { algorithms }),
@@ -114,6 +117,12 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
     jump: await resolveJumps(jumps, fields, { options, depth }),
     connectTimeoutMs: fields.connectTimeoutMs ?? 1000 * (Number(one('connecttimeout')) || 15),
   };
+}
+
+/** Every key that is refused counts against MaxAuthTries: who has many turns them off for hosts that want a password. */
+function wantsKeys(setting: (key: string) => string | undefined): boolean {
+  const isOff = ['no', 'false'].includes(setting('pubkeyauthentication') ?? 'yes');
+  return !isOff && (setting('preferredauthentications')?.split(',').includes('publickey') ?? true);
 }
 
 let builtIn: Promise<Settings> | undefined;

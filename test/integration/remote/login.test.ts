@@ -159,6 +159,11 @@ describe('a key file', () => {
     await exec('ssh-keygen', ['-q', '-s', authority, '-I', 'test', '-n', userInfo().username, `${path}.pub`]);
     const error = await refusal(sshd.target({ identityFiles: [path] }));
     expect(error).toMatchObject({ code: 'AUTH_CERTIFICATE_UNSUPPORTED', evidence: `${path}-cert.pub` });
+    const server = await serverWith({ methods: ['publickey', 'password'], password: 'hunter2' });
+    for (const password of [undefined, 'wrong']) {
+      const other = await refusal(server.target({ identityFiles: [path] }), { prompts: person(() => password) });
+      expect(other).toMatchObject({ code: 'AUTH_REFUSED', evidence: `${path}-cert.pub is a certificate` });
+    }
   });
 });
 
@@ -210,7 +215,8 @@ describe('an agent', () => {
     }
     await works(sshd.target({ agent: true, agentSocket: socket }));
     const error = await refusal(sshd.target({ identityFiles: [], agent: true, agentSocket: socket }));
-    expect(error).toMatchObject({ code: 'AUTH_REFUSED' });
+    expect(error).toMatchObject({ code: 'AUTH_REFUSED', hint: expect.stringContaining('IdentitiesOnly') });
+    expect(error.message).toContain('Too many authentication failures');
   });
 
   test('with a certificate that the server would take is refused, and the hint says that it cannot be used', async () => {

@@ -114,6 +114,9 @@ describe('ssh_config', () => {
     ['IdentityAgent ~/agent.sock', { agent: true, agentSocket: home('agent.sock') }],
     ['IdentitiesOnly yes', { agent: false }],
     ['CertificateFile ~/key-cert.pub', { certificates: [home('key-cert.pub')] }],
+    ['PubkeyAuthentication no\n  IdentityFile ~/key', { agent: false, usualKeys: false, identityFiles: [] }],
+    ['PreferredAuthentications keyboard-interactive,password', { agent: false, usualKeys: false }],
+    ['PreferredAuthentications password,publickey', { agent: true }],
     ['HostKeyAlias first', { hostKeyAlias: 'first' }],
     ['RevokedHostKeys ~/revoked', { revokedHostKeys: home('revoked') }],
   ])('understands %s', async (line, expected) => {
