@@ -61,6 +61,8 @@ function signWith(key: ParsedKey, data: Buffer, hash: string | undefined): Buffe
 
 /** Keys by the text of their file: deriving a key from a passphrase takes a second of pure computing, and a fleet needs it once. */
 const decrypted = new Map<string, ParsedKey>();
+/** To find that a passphrase is wrong takes as long. By passphrase and text. */
+const wrong = new Set<string>();
 
 async function decrypt(path: string, text: string, { target, asker }: KeyFileContext): Promise<ParsedKey> {
   const known = decrypted.get(text);
@@ -74,11 +76,13 @@ async function decrypt(path: string, text: string, { target, asker }: KeyFileCon
     });
   }
   // Another connection may have done it while the person answered.
-  const key = decrypted.get(text) ?? parseKey(text, passphrase);
-  if (!(key instanceof Error)) {
+  const attempt = `${passphrase}\0${text}`;
+  const key = decrypted.get(text) ?? (wrong.has(attempt) ? undefined : parseKey(text, passphrase));
+  if (key !== undefined && !(key instanceof Error)) {
     decrypted.set(text, key);
     return key;
   }
+  wrong.add(attempt);
   throw remoteError(target.name, 'KEY_PASSPHRASE_WRONG', {
     message: `the passphrase of ${path} is wrong`,
     where: { host: target.name, file: path },

@@ -4,7 +4,8 @@ import { appendFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
+import { afterAll, afterEach, beforeAll, describe, expect, jest, test } from '@jest/globals';
+import ssh2 from 'ssh2';
 import { isSlipwayError, SlipwayError } from '../../../src/base/errors.ts';
 import type { ConnectOptions } from '../../../src/remote/connect.ts';
 import type { Prompts, Target } from '../../../src/remote/target.ts';
@@ -117,6 +118,17 @@ describe('a key file', () => {
       where: { file: path },
     });
     expect(await refusal(target)).toMatchObject({ code: 'KEY_PASSPHRASE_NEEDED', hint: expect.stringContaining(`ssh-add ${path}`) });
+  });
+
+  test('is not decrypted anew for each host with a passphrase that is wrong', async () => {
+    const target = sshd.target({ identityFiles: [await admittedKey('mistyped', 'ed25519', 'open sesame')] });
+    const parse = jest.spyOn(ssh2.utils, 'parseKey');
+    const prompts = person(() => 'wrong');
+    for (const name of 'abc') expect(await refusal({ ...target, name }, { prompts })).toMatchObject({ code: 'KEY_PASSPHRASE_WRONG' });
+    const attempts = parse.mock.calls.filter(([, passphrase]) => passphrase === 'wrong').length;
+    parse.mockRestore();
+    expect(attempts).toBe(1);
+    await works(target, { prompts: person(() => 'open sesame') });
   });
 
   test('that is missing or no key is an error in the configuration', async () => {
