@@ -1,4 +1,5 @@
 import { messageOf, SlipwayError, type ErrorDetails } from '../base/errors.ts';
+import type { Target } from './target.ts';
 
 /** What a remote error tells beside host and code; the category is `unreachable` unless it says otherwise. */
 type Details = Partial<Omit<ErrorDetails, 'code'>> & { message: string };
@@ -27,6 +28,13 @@ export function passwordWithheld(host: string, { message, cause }: { message: st
     message: `${message}: its host key is not checked (hostKeys: off)`,
     cause,
     hint: 'Set ssh.hostKeys to strict or accept-new, or make do without a password: a key for the login, NOPASSWD for sudo.',
+  });
+}
+
+export function passwordExpired(target: Target): SlipwayError {
+  return remoteError(target.name, 'AUTH_PASSWORD_EXPIRED', {
+    message: `the password of ${target.user}@${target.name} has expired`,
+    hint: `Log in once with ssh ${target.user}@${target.address} and choose a new one.`,
   });
 }
 

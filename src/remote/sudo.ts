@@ -1,6 +1,6 @@
 import { isSlipwayError, type SlipwayError } from '../base/errors.ts';
 import type { Asker } from './asker.ts';
-import { passwordWithheld, remoteError } from './errors.ts';
+import { passwordExpired, passwordWithheld, remoteError } from './errors.ts';
 import { awaitedVerdict, verdictOf } from './password-trials.ts';
 import type { Become } from './script.ts';
 import type { Target } from './target.ts';
@@ -60,12 +60,14 @@ const refusals: readonly Refusal[] = [
 
 /** Says in one of our codes why the preamble did not come to run: `text` is everything that the host printed instead. */
 export function refusedError(target: Target, { code, text, sudo }: { code: number; text: string; sudo: boolean }): SlipwayError {
+  // OpenSSH lets the user in, and then runs nothing.
+  if (/password change required but no tty/i.test(text)) return passwordExpired(target);
   const login = `${target.user}@${target.name}`;
   const found = sudo ? refusals.find(({ pattern }) => pattern.test(text)) : undefined;
   if (found !== undefined) {
     return remoteError(target.name, found.code, { message: found.message(login), hint: found.hint(login), evidence: text });
   }
-  if (sudo && /^sudo: |\bsudo: /m.test(text)) {
+  if (sudo && /\bsudo(-rs)?: /.test(text)) {
     return remoteError(target.name, 'SUDO_FAILED', {
       message: `sudo failed for ${login} (exit code ${code})`,
       evidence: text,

@@ -8,7 +8,7 @@ import { onAbort } from './abort.ts';
 import { usualAlgorithms } from './algorithms.ts';
 import type { Asker } from './asker.ts';
 import { authentication } from './authentication.ts';
-import { aborted, connectionLost, remoteError } from './errors.ts';
+import { aborted, connectionLost, passwordExpired, remoteError } from './errors.ts';
 import { handshakeError, isClosed } from './handshake-error.ts';
 import { askCertificate } from './host-certificate.ts';
 import { hostKeyCheck } from './host-key.ts';
@@ -158,13 +158,6 @@ async function dialOnce(target: Target, options: DialOptions, progress: { handsh
     limit.stop();
     forget();
   }
-}
-
-function passwordExpired(target: Target): SlipwayError {
-  return remoteError(target.name, 'AUTH_PASSWORD_EXPIRED', {
-    message: `the password of ${target.user}@${target.name} has expired`,
-    hint: `Log in once with ssh ${target.user}@${target.address} and choose a new one.`,
-  });
 }
 
 function where(target: Target): string {

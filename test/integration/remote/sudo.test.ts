@@ -204,6 +204,7 @@ describe('sudos that say it differently', () => {
     ['SUDO_BROKEN', 'echo "sudo: /usr/bin/sudo must be owned by uid 0 and have the setuid bit set" >&2; exit 1'],
     ['SUDO_BROKEN', `echo 'sudo: The "no new privileges" flag is set, which prevents sudo from running as root.' >&2; exit 1`],
     ['SUDO_MISSING', 'echo "env: ‘sudo’: No such file or directory" >&2; exit 127'],
+    ['SUDO_FAILED', 'echo "sudo-rs: invalid configuration" >&2; exit 1'],
     ['SUDO_FAILED', 'echo "sudo: unable to open audit system" >&2; exit 1'],
   ])('give %s', async (code, text) => {
     const error = await refusal(await withSudo(text));
@@ -243,6 +244,12 @@ exit 1`);
     const target = await withSudo(`echo "We trust you have received the usual lecture" >&2; echo "Password: " >&2; shift; exec "$@"`);
     const runner = await login(target);
     expect(await runner.run('echo hi; echo err >&2')).toEqual({ code: 0, stdout: 'hi\n', stderr: 'err\n' });
+  });
+
+  test.each(['sudo', 'none'] as const)('none is blamed when sshd wants a new password first (become: %s)', async (become) => {
+    const said = 'WARNING: Your password has expired.\nPassword change required but no TTY available.';
+    server = await startSshServer({ loginShell: ['/bin/sh', '-c', `echo '${said}' >&2; exit 1`] });
+    expect(await refusal(server.target({ become }))).toMatchObject({ code: 'AUTH_PASSWORD_EXPIRED' });
   });
 
   test('none is used when nothing is to become', async () => {
