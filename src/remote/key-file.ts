@@ -1,3 +1,4 @@
+import { createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import ssh2, { type ParsedKey, type SigningRequestOptions } from 'ssh2';
 import { messageOf, type SlipwayError } from '../base/errors.ts';
@@ -25,7 +26,7 @@ export async function keyFileIdentity(path: string, context: KeyFileContext): Pr
   const text = await readKey(path, context);
   if (text === undefined) return undefined;
   if ((await readOptional(`${path}-cert.pub`)) !== undefined) context.certificates.push(`${path}-cert.pub`);
-  const key = parseKey(text);
+  const key = parseKey(traditionalPem(text) ?? text);
   if (!(key instanceof Error)) {
     const cannot = `${path} is a public key, and no agent holds its private part`;
     return {
@@ -51,6 +52,17 @@ export async function keyFileIdentity(path: string, context: KeyFileContext): Pr
   // An old PEM file does not show its public key: it must be decrypted to be offered.
   if (!context.explicit) return undefined;
   return { name: path, publicKey: (await decrypt(path, text, context)).getPublicSSH(), sign };
+}
+
+/** ssh2 does not read PKCS#8, which openssl and some clouds write; RSA and ECDSA keys have an older form that it does. */
+function traditionalPem(text: string): string | undefined {
+  if (!text.includes('-----BEGIN PRIVATE KEY-----')) return undefined;
+  try {
+    const key = createPrivateKey(text);
+    return key.export({ type: key.asymmetricKeyType === 'ec' ? 'sec1' : 'pkcs1', format: 'pem' }).toString();
+  } catch {
+    return undefined;
+  }
 }
 
 function signWith(key: ParsedKey, data: Buffer, hash: string | undefined): Buffer {

@@ -93,6 +93,12 @@ describe('a key file', () => {
     expect(prompts.questions).toEqual([{ kind: 'passphrase', subject: path, host: 'host-1' }]);
   });
 
+  test.each(['ecdsa', 'rsa'])('of type %s in PKCS#8 logs in', async (type) => {
+    const path = await admittedKey(`pkcs8_${type}`, type);
+    await exec('ssh-keygen', ['-q', '-p', '-m', 'PKCS8', '-N', '', '-f', path]);
+    await works(sshd.target({ identityFiles: [path] }));
+  });
+
   test('that is encrypted the old way (PEM) logs in too', async () => {
     const path = await admittedKey('old', 'rsa');
     await exec('ssh-keygen', ['-q', '-p', '-m', 'PEM', '-N', 'open sesame', '-f', path]);
