@@ -72,7 +72,7 @@ export interface JumpHost {
 
 /** Reads `[user@]host[:port]`; undefined when it is not that. */
 export function parseJump(text: string): JumpHost | undefined {
-  const match = /^(?:([^@\s:/]+)@)?([^@\s:/]+)(?::(\d{1,5}))?$/.exec(text);
+  const match = /^(?:([^@\s:/,][^\s:/,]*)@)?([^@\s:/]+)(?::(\d{1,5}))?$/.exec(text);
   if (match === null) return undefined;
   const [, user, host, portText] = match;
   const port = portText === undefined ? undefined : Number(portText);

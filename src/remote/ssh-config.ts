@@ -80,7 +80,7 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
   };
   const path = (text: string): string => expandPath(text, tokens);
 
-  const jumps = fields.jump.length > 0 ? fields.jump : jumpsOf(one('proxyjump'));
+  const jumps = fields.jump.length > 0 ? fields.jump : jumpsOf(one('proxyjump')).map((jump) => expandTokens(jump, tokens));
   if (jumps.length === 0 && (one('proxycommand') ?? 'none') !== 'none') {
     throw configError('SSH_CONFIG_UNSUPPORTED', fields, {
       message: `ssh_config sets a ProxyCommand for ${fields.address}, which cannot be used here`,
@@ -89,7 +89,7 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
   }
   const withKeys = wantsKeys(one);
   const configured = withKeys ? configuredKeys(config, await builtInSettings(fields), path) : [];
-  const agentSocket = one('identityagent');
+  const agentSocket = agentOf(one('identityagent'));
   const known = [
     ...(one('userknownhostsfile')?.split(' ') ?? defaultKnownHosts()),
     ...(one('globalknownhostsfile')?.split(' ') ?? ['/etc/ssh/ssh_known_hosts']),
@@ -183,10 +183,16 @@ async function resolveJumps(
 }
 
 function parseJump(text: string, fields: TargetFields): { user: string | undefined; host: string; port: number | undefined } {
-  const match = /^(?:ssh:\/\/)?(?:([^@]+)@)?(?:\[([^\]]+)\]|([^:@[\]]+))(?::(\d{1,5}))?$/.exec(text.trim());
+  const match = /^(?:ssh:\/\/)?(?:(.+)@)?(?:\[([^\]]+)\]|([^:@[\]]+))(?::(\d{1,5}))?$/.exec(text.trim());
   if (match === null)
     throw configError('ADDRESS_INVALID', fields, { message: `"${text}" is not a jump host`, hint: 'Write [user@]host[:port].' });
   return { user: match[1], host: match[2] ?? match[3]!, port: match[4] === undefined ? undefined : Number(match[4]) };
+}
+
+/** `$NAME` is the variable that has the socket; without it there is no agent. */
+function agentOf(value: string | undefined): string | undefined {
+  const variable = /^\$(\w+)$/.exec(value ?? '')?.[1];
+  return variable === undefined ? value : process.env[variable] || 'none';
 }
 
 function jumpsOf(value: string | undefined): string[] {
@@ -259,11 +265,14 @@ function defaultKnownHosts(): string[] {
   return ['~/.ssh/known_hosts', '~/.ssh/known_hosts2'];
 }
 
-/** `~`, `%` tokens (ssh_config(5), TOKENS) and `${VARIABLE}`. */
+/** ssh_config(5), TOKENS. */
+function expandTokens(text: string, tokens: Readonly<Record<string, string>>): string {
+  return text.replaceAll(/%(.)/g, (whole, token: string) => tokens[token] ?? whole);
+}
+
+/** `~`, `%` tokens and `${VARIABLE}`. */
 function expandPath(text: string, tokens: Readonly<Record<string, string>>): string {
-  const expanded = text
-    .replaceAll(/%(.)/g, (whole, token: string) => tokens[token] ?? whole)
-    .replaceAll(/\$\{(\w+)\}/g, (whole, name: string) => process.env[name] ?? whole);
+  const expanded = expandTokens(text, tokens).replaceAll(/\$\{(\w+)\}/g, (whole, name: string) => process.env[name] ?? whole);
   return expanded === '~' || expanded.startsWith('~/') ? join(homedir(), expanded.slice(1)) : expanded;
 }
 

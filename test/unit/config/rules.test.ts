@@ -216,7 +216,7 @@ const PROBLEMS: [string, string, string[]][] = [
   ],
   [
     'jump hosts out of syntax',
-    host('ssh: { jump: [a, "b c", "u@h:0", "u@[fd00::1]:22", "a,b"] }'),
+    host('ssh: { jump: [a, "b c", "u@h:0", "u@[fd00::1]:22", "a,b", "me@corp.com@b"] }'),
     [
       '3:77 spec.hosts[0].ssh.jump[1]: "b c" is not a jump host | Write [user@]host[:port].',
       '3:84 spec.hosts[0].ssh.jump[2]: "u@h:0" is not a jump host | Write [user@]host[:port].',

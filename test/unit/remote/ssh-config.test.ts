@@ -112,6 +112,8 @@ describe('ssh_config', () => {
   test.each([
     ['IdentityAgent none', { agent: false, agentSocket: 'none' }],
     ['IdentityAgent ~/agent.sock', { agent: true, agentSocket: home('agent.sock') }],
+    ['IdentityAgent $PATH', { agent: true, agentSocket: process.env['PATH'] }],
+    ['IdentityAgent $NO_SUCH_VARIABLE', { agent: false, agentSocket: 'none' }],
     ['IdentitiesOnly yes', { agent: false }],
     ['CertificateFile ~/key-cert.pub', { certificates: [home('key-cert.pub')] }],
     ['PubkeyAuthentication no\n  IdentityFile ~/key', { agent: false, usualKeys: false, identityFiles: [] }],
@@ -182,6 +184,13 @@ describe('jump hosts', () => {
   test('of ProxyJump are gone through in order, after those of the first of them', async () => {
     const { jump } = await resolve('Host cp-1\n  ProxyJump b1,b2\nHost b1\n  ProxyJump b0\nHost b2\n  ProxyJump none');
     expect(jump.map(({ address }) => address)).toEqual(['b0', 'b1', 'b2']);
+  });
+
+  test.each([
+    ['%r@gate-%n', { user: 'admin', address: 'gate-cp-1' }],
+    ['me@corp.com@bastion:2201', { user: 'me@corp.com', address: 'bastion', port: 2201 }],
+  ])('of ProxyJump %s are those that ssh takes', async (text, hop) => {
+    expect((await resolve(`Host cp-1\n  ProxyJump ${text}`, { user: 'admin' })).jump).toMatchObject([hop]);
   });
 
   test('that lead in a circle are refused', async () => {
