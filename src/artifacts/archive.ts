@@ -5,10 +5,11 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { execa } from 'execa';
-import { SlipwayError } from '../base/errors.ts';
+import { codeOf, SlipwayError } from '../base/errors.ts';
+import { syncDirectory, syncFile, unlessMissing } from '../base/files.ts';
 import { hasBytes, remember } from './cache.ts';
 import { contentDigest, sumsText } from './digest.ts';
-import { codeOf, sha256OfFile, syncDirectory, syncFile, unlessMissing, writeFileDurably, writeStream } from './files.ts';
+import { sha256OfFile, writeFileDurably, writeStream } from './files.ts';
 import { bytesOf, bytesOfFile, tar, type Bytes } from './tar.ts';
 import type { Archive, LockedArtefact } from './types.ts';
 

@@ -3,8 +3,9 @@ import { chmod, lstat, mkdir, mkdtemp, readFile, readdir, rename, rm, stat, writ
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { sha256Of } from '../base/digest.ts';
-import { SlipwayError } from '../base/errors.ts';
-import { codeOf, isDiskError, sha256OfFile, syncDirectory, syncFile, unlessMissing, writeFileDurably } from './files.ts';
+import { codeOf, SlipwayError } from '../base/errors.ts';
+import { syncDirectory, syncFile, unlessMissing } from '../base/files.ts';
+import { isDiskError, sha256OfFile, writeFileDurably } from './files.ts';
 import type { Identity } from './source.ts';
 import { lockedArtefactSchema } from './schema.ts';
 import { parseJson } from '../base/json.ts';

@@ -1,8 +1,6 @@
-import { homedir } from 'node:os';
-import { isAbsolute, join } from 'node:path';
+import { xdgDirectory } from '../base/files.ts';
 
-/** `slipway` in the user's cache directory (XDG Base Directory Specification 0.8: a relative XDG_CACHE_HOME is ignored). */
+/** `slipway` in the user's cache directory. */
 export function defaultCacheDirectory(environment: NodeJS.ProcessEnv = process.env): string {
-  const xdg = environment['XDG_CACHE_HOME'];
-  return join(xdg && isAbsolute(xdg) ? xdg : join(homedir(), '.cache'), 'slipway');
+  return xdgDirectory('XDG_CACHE_HOME', environment);
 }

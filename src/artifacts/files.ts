@@ -4,7 +4,8 @@ import { open } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
 import { dirname } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
-import { SlipwayError, messageOf } from '../base/errors.ts';
+import { codeOf, SlipwayError, messageOf } from '../base/errors.ts';
+import { syncDirectory } from '../base/files.ts';
 
 export async function sha256OfFile(path: string, signal?: AbortSignal): Promise<string> {
   const hash = createHash('sha256');
@@ -21,34 +22,6 @@ export async function writeStream(path: string): Promise<Writable> {
 export async function writeFileDurably(path: string, text: string): Promise<void> {
   await writeFileAtomic(path, text);
   await syncDirectory(dirname(path));
-}
-
-export async function syncFile(path: string): Promise<void> {
-  const handle = await open(path, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
-}
-
-/** After a rename: makes the new name survive a power loss. */
-export async function syncDirectory(path: string): Promise<void> {
-  await syncFile(path);
-}
-
-/** The value of a file operation, or undefined when the file does not exist. */
-export async function unlessMissing<T>(operation: Promise<T>): Promise<T | undefined> {
-  try {
-    return await operation;
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return undefined;
-    throw error;
-  }
-}
-
-export function codeOf(error: unknown): string | undefined {
-  return typeof error === 'object' && error !== null && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 }
 
 /** Whether our own disk refused: full, read-only, broken, not ours. */

@@ -1,7 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { LineCounter, parseDocument, stringify } from 'yaml';
 import { SlipwayError, SlipwayErrors, messageOf } from '../base/errors.ts';
-import { unlessMissing, writeFileDurably } from './files.ts';
+import { unlessMissing } from '../base/files.ts';
+import { writeFileDurably } from './files.ts';
 import { lockSchema } from './schema.ts';
 import type { Artefact, Lock, LockedArtefact } from './types.ts';
 

@@ -4,9 +4,10 @@ import { Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { ExecaError, execa } from 'execa';
-import { isSlipwayError } from '../base/errors.ts';
+import { codeOf, isSlipwayError } from '../base/errors.ts';
+import { unlessMissing } from '../base/files.ts';
 import { programMissing } from './archive.ts';
-import { codeOf, isDiskError, unlessMissing } from './files.ts';
+import { isDiskError } from './files.ts';
 import type { Archive } from './types.ts';
 
 /** What no artefact comes near: the largest has 200 MB. Whoever sends more wants to fill the disk. */

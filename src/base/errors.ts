@@ -117,6 +117,11 @@ export function isSystemError(error: unknown): error is Error & { code: string; 
   );
 }
 
+/** The code of anything thrown, such as ENOENT. */
+export function codeOf(error: unknown): string | undefined {
+  return typeof error === 'object' && error !== null && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
+}
+
 /** The text of anything thrown. */
 export function messageOf(error: unknown): string {
   if (isSystemError(error)) return refusals[error.code]!;

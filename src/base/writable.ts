@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { access, constants, open, realpath, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { codeOf } from './errors.ts';
 
 /** Tries whether a file could be replaced by a new one that takes its name, and changes nothing. Throws what the file system says when not. */
 export async function tryReplacing(path: string): Promise<void> {
@@ -12,6 +13,6 @@ export async function tryReplacing(path: string): Promise<void> {
     await access(file, constants.W_OK);
   } catch (error) {
     // A file that is only closed to its owner can be replaced all the same; an immutable one cannot.
-    if (!['ENOENT', 'EACCES'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    if (!['ENOENT', 'EACCES'].includes(codeOf(error) ?? '')) throw error;
   }
 }

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { messageOf, SlipwayError } from '../base/errors.ts';
+import { codeOf, messageOf, SlipwayError } from '../base/errors.ts';
 import { type LoadedCluster, parseCluster } from './parse.ts';
 
 /** Reads a cluster file. Throws SlipwayError CLUSTER_FILE_MISSING or CLUSTER_FILE_UNREADABLE, or SlipwayErrors CLUSTER_FILE_INVALID (all usage). */
@@ -13,7 +13,7 @@ export async function readClusterFile(path: string): Promise<string> {
   try {
     bytes = await readFile(path);
   } catch (error) {
-    const code = typeof error === 'object' && error !== null && 'code' in error ? error.code : undefined;
+    const code = codeOf(error);
     if (code === 'ENOENT' || code === 'ENOTDIR') {
       throw new SlipwayError(`There is no cluster file at ${path}`, {
         code: 'CLUSTER_FILE_MISSING',

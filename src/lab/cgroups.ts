@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { readFile, readdir, rmdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SlipwayError } from '../base/errors.ts';
+import { codeOf, SlipwayError } from '../base/errors.ts';
 
 /** How this machine groups processes; it decides how a host is started, paused and stopped. */
 export interface Cgroups {
@@ -104,7 +104,7 @@ async function removeGroup(directory: string, deadline: number): Promise<void> {
       await rmdir(directory);
       return;
     } catch (error) {
-      const { code } = error as NodeJS.ErrnoException;
+      const code = codeOf(error);
       if (code === 'ENOENT') return;
       // A killed process leaves its group a moment after it is gone from the list.
       if (code !== 'EBUSY' || Date.now() > deadline) throw error;
@@ -125,6 +125,6 @@ function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+    if (codeOf(error) !== 'ESRCH') throw error;
   }
 }

@@ -1,4 +1,5 @@
 import { rmdir } from 'node:fs/promises';
+import { codeOf } from '../base/errors.ts';
 import { removeFiles } from './files.ts';
 import { removeTree } from './fs.ts';
 import { switchOff } from './host.ts';
@@ -52,6 +53,6 @@ async function removeIfEmpty(directory: string): Promise<void> {
   try {
     await rmdir(directory);
   } catch (error) {
-    if (!['ENOENT', 'ENOTEMPTY'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+    if (!['ENOENT', 'ENOTEMPTY'].includes(codeOf(error) ?? '')) throw error;
   }
 }

@@ -1,7 +1,8 @@
-import { chmod, mkdir, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
+import { exists } from '../base/files.ts';
 import { programOf } from '../base/scripts.ts';
 import { run } from './command.ts';
 import { removeTree, writeForAll } from './fs.ts';
@@ -116,11 +117,4 @@ async function finish(root: string): Promise<void> {
     'touch "$1"/usr "$1"/etc/.updated "$1"/var/.updated',
   ].join('\n');
   await run('sh', ['-euc', script, 'finish', root]);
-}
-
-async function exists(path: string): Promise<boolean> {
-  return stat(path).then(
-    () => true,
-    () => false,
-  );
 }

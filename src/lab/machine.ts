@@ -1,6 +1,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
+import { unlessMissing } from '../base/files.ts';
 import { run } from './command.ts';
 import { stateRoot } from './paths.ts';
 
@@ -24,13 +25,8 @@ async function bridges(): Promise<string[]> {
 
 /** What settings were, by their keys, and the `boot` and the `bridges` of that time. What an earlier boot had says nothing of this one. */
 async function remembered(): Promise<Record<string, string>> {
-  try {
-    const before = JSON.parse(await readFile(file(), 'utf8')) as Record<string, string>;
-    return before['boot'] === undefined || before['boot'] === (await thisBoot()) ? before : {};
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return {};
-    throw error;
-  }
+  const before = JSON.parse((await unlessMissing(readFile(file(), 'utf8'))) ?? '{}') as Record<string, string>;
+  return before['boot'] === undefined || before['boot'] === (await thisBoot()) ? before : {};
 }
 
 /** Raises what is too low, and notes before that what it was. The caller holds the lock of all labs. */

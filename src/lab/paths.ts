@@ -1,5 +1,5 @@
-import { homedir } from 'node:os';
 import { join } from 'node:path';
+import { xdgDirectory } from '../base/files.ts';
 
 /** Where labs live: hosts' disks and what was made, one directory per lab. One place for the machine, as its links and rules are the machine's. */
 export function stateRoot(): string {
@@ -49,6 +49,5 @@ export function kvmFile(): string {
 }
 
 function cacheRoot(): string {
-  const xdg = process.env['XDG_CACHE_HOME'];
-  return join(xdg === undefined || xdg === '' ? join(homedir(), '.cache') : xdg, 'slipway', 'lab');
+  return join(xdgDirectory('XDG_CACHE_HOME', process.env), 'lab');
 }

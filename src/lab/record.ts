@@ -2,6 +2,7 @@ import { readFile, readdir, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
 import { SlipwayError } from '../base/errors.ts';
+import { unlessMissing } from '../base/files.ts';
 import type { Role } from '../config/cluster.ts';
 import { checkName } from './names.ts';
 import { labRoot, stateRoot } from './paths.ts';
@@ -53,12 +54,8 @@ function recordFile(name: string): string {
 }
 
 export async function readRecord(name: string): Promise<LabRecord | undefined> {
-  try {
-    return JSON.parse(await readFile(recordFile(name), 'utf8')) as LabRecord;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
+  const text = await unlessMissing(readFile(recordFile(name), 'utf8'));
+  return text === undefined ? undefined : (JSON.parse(text) as LabRecord);
 }
 
 export async function writeRecord(record: LabRecord): Promise<void> {
@@ -68,13 +65,7 @@ export async function writeRecord(record: LabRecord): Promise<void> {
 
 /** All labs of this machine, by name. */
 export async function readRecords(): Promise<LabRecord[]> {
-  let names: string[];
-  try {
-    names = await readdir(stateRoot());
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw error;
-  }
+  const names = (await unlessMissing(readdir(stateRoot()))) ?? [];
   const records = await Promise.all(names.sort().map((name) => readRecord(name).catch(() => undefined)));
   return records.filter((record) => record !== undefined);
 }

@@ -1,6 +1,7 @@
 import { readFile, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SlipwayError } from '../base/errors.ts';
+import { unlessMissing } from '../base/files.ts';
 import { checkLabel } from './names.ts';
 import { snapshotRoot, snapshotsRoot } from './paths.ts';
 import type { LabRecord } from './record.ts';
@@ -19,12 +20,8 @@ export interface SnapshotRecord {
 export const snapshotFile = (directory: string): string => join(directory, 'snapshot.json');
 
 export async function readSnapshot(label: string): Promise<SnapshotRecord | undefined> {
-  try {
-    return JSON.parse(await readFile(snapshotFile(snapshotRoot(label)), 'utf8')) as SnapshotRecord;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw error;
-  }
+  const text = await unlessMissing(readFile(snapshotFile(snapshotRoot(label)), 'utf8'));
+  return text === undefined ? undefined : (JSON.parse(text) as SnapshotRecord);
 }
 
 /** All snapshots of this machine, by label. */

@@ -4,7 +4,7 @@ import { open, readFile, readdir, readlink, rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { SlipwayError } from '../base/errors.ts';
+import { codeOf, SlipwayError } from '../base/errors.ts';
 import { makePrivateDirectory } from './private-files.ts';
 
 /** Who holds or wants the lock; its parts stand in the file's name, so that a claim is never seen half written. */
@@ -70,7 +70,7 @@ function exists(pid: number): boolean {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
+    return codeOf(error) === 'EPERM';
   }
 }
 

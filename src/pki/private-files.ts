@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { chmod, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { syncDirectory } from '../base/files.ts';
 
 const temporary = /^\.[^/]+\.[0-9a-f]{16}\.tmp$/;
 
@@ -37,13 +38,4 @@ export async function writePrivateFile(path: string, bytes: string | Buffer | As
 /** Removes what a killed writer left behind; only for who holds the lock of the directory. */
 export async function removeTemporaryFiles(directory: string): Promise<void> {
   for (const name of await readdir(directory)) if (temporary.test(name)) await rm(join(directory, name), { force: true });
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, 'r');
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
 }

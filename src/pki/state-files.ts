@@ -1,7 +1,8 @@
 import { readFile, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { sha256Of } from '../base/digest.ts';
-import { SlipwayError, messageOf } from '../base/errors.ts';
+import { codeOf, SlipwayError, messageOf } from '../base/errors.ts';
+import { unlessMissing } from '../base/files.ts';
 import { hide } from '../base/secrets.ts';
 import type { Cipher } from './cipher.ts';
 import { damaged, parseInventory } from './inventory.ts';
@@ -19,11 +20,7 @@ const isPrivate = (path: string): boolean => /(?:^|\/)secrets\/[^/]+$|\.key$/.te
 
 /** The file that a passphrase opens; undefined: the directory lies in the clear. Throws STATE_UNREADABLE. */
 export async function readKeyFile(directory: string): Promise<Buffer | undefined> {
-  const path = join(directory, KEY_FILE);
-  return readFile(path).catch((error: unknown) => {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw unreadable(path, error);
-  });
+  return readIfThere(join(directory, KEY_FILE));
 }
 
 /** Private ones only encrypted, where there is a cipher. */
@@ -41,7 +38,7 @@ export async function removeStateFile(path: string): Promise<void> {
 export async function sealFiles(directory: string, { inventory, cipher }: { inventory: Inventory; cipher: Cipher }): Promise<void> {
   for (const { name, digest } of filesOf(inventory).filter((file) => isPrivate(file.name))) {
     const path = join(directory, name);
-    if (!(await exists(path))) continue;
+    if (!(await isThere(path))) continue;
     await writeStateFile(path, await readChecked(path, digest), cipher);
     await rm(path);
   }
@@ -61,22 +58,23 @@ export async function unsealFiles(directory: string, { inventory, cipher }: { in
 /** The text of inventory.json; undefined: a new directory. Throws STATE_DAMAGED when keys are there without it, STATE_UNREADABLE. */
 export async function readInventory(directory: string): Promise<string | undefined> {
   const file = join(directory, INVENTORY);
-  const text = await readIfThere(file);
-  const keys = await Promise.all(['authorities', 'secrets'].map((part) => exists(join(directory, part))));
+  const text = (await readIfThere(file))?.toString();
+  const keys = await Promise.all(['authorities', 'secrets'].map((part) => isThere(join(directory, part))));
   if (text !== undefined || !keys.includes(true)) return text;
   // Another process may have made both in between, the inventory first.
   const second = await readIfThere(file);
   if (second === undefined) throw damaged('inventory.json is missing', file);
-  return second;
+  return second.toString();
 }
 
-async function readIfThere(file: string): Promise<string | undefined> {
-  try {
-    return await readFile(file, 'utf8');
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw unreadable(file, error);
-  }
+const readIfThere = (file: string): Promise<Buffer | undefined> => ifThere(file, readFile(file));
+const isThere = async (path: string): Promise<boolean> => (await ifThere(path, stat(path))) !== undefined;
+
+/** What we may not look at is not missing: keys would be made anew. Throws STATE_UNREADABLE. */
+function ifThere<T>(path: string, looking: Promise<T>): Promise<T | undefined> {
+  return unlessMissing(looking).catch((error: unknown) => {
+    throw unreadable(path, error);
+  });
 }
 
 /** Reads everything that the inventory names (STATE_DAMAGED, STATE_UNREADABLE); returns warnings about files that others can get at. */
@@ -183,10 +181,10 @@ const keys = /\.key$|\/(?:service-account\.key|encryption-key)\.\d+$/;
 export async function readChecked(path: string, digest: string, cipher?: Cipher): Promise<Buffer> {
   // Both are there where an interruption has left both: the digest is of this one.
   const bytes = await readFile(path).catch(async (error: unknown) => {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw unreadable(path, error);
+    if (codeOf(error) !== 'ENOENT') throw unreadable(path, error);
     const sealed = cipher && (await readSealed(path, cipher));
     if (sealed) return sealed;
-    if (!cipher && (await exists(`${path}${SEALED}`))) throw changedMeanwhile(path);
+    if (!cipher && (await isThere(`${path}${SEALED}`))) throw changedMeanwhile(path);
     throw damaged(`${path} is missing`, path, error);
   });
   if (sha256Of(bytes) !== digest) throw damaged(`${path} is not what was written`, path);
@@ -196,10 +194,7 @@ export async function readChecked(path: string, digest: string, cipher?: Cipher)
 
 async function readSealed(path: string, cipher: Cipher): Promise<Buffer | undefined> {
   const name = `${path}${SEALED}`;
-  const bytes = await readFile(name).catch((error: unknown) => {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-    throw unreadable(name, error);
-  });
+  const bytes = await readIfThere(name);
   return (
     bytes &&
     cipher.open(bytes).catch((error: unknown) => {
@@ -216,13 +211,6 @@ export const changedMeanwhile = (file: string): SlipwayError =>
     where: { file },
     hint: 'Run the same command again.',
   });
-
-async function exists(path: string): Promise<boolean> {
-  return stat(path).then(
-    () => true,
-    () => false,
-  );
-}
 
 /** `refused`: seen before anything was done. */
 export function unwritable(directory: string, cause: unknown, category: 'refused' | 'failed'): SlipwayError {

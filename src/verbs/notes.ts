@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as z from 'zod';
 import { SlipwayError } from '../base/errors.ts';
+import { unlessMissing } from '../base/files.ts';
 import { parseJson } from '../base/json.ts';
 import { makePrivateDirectory, writePrivateFile } from '../pki/private-files.ts';
 import { unwritable } from '../pki/state-files.ts';
@@ -17,10 +18,7 @@ export interface Notes<T> {
 /** Throws STATE_DAMAGED (refused) when the state directory has something else there. */
 export async function readNotes<T>(directory: string, notes: Notes<T>): Promise<Record<string, T>> {
   const file = join(directory, notes.file);
-  const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return '{}';
-    throw error;
-  });
+  const text = (await unlessMissing(readFile(file, 'utf8'))) ?? '{}';
   const noted = parseJson(text, notes.schema);
   if (noted !== undefined) return noted;
   throw new SlipwayError(`${file} is not what Slipway wrote there`, {

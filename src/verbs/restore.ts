@@ -1,10 +1,10 @@
-import { access } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import semver from 'semver';
 import { discard as discardPlaybook, restore as memberPlaybook, restoreFromBackup } from '../../playbooks/restore.ts';
 import { SNAPSHOT, type Backup, type Manifest } from '../backup/archive.ts';
 import { SlipwayError } from '../base/errors.ts';
+import { exists } from '../base/files.ts';
 import { sh } from '../base/quote.ts';
 import { etcdMembers } from '../components/topology.ts';
 import type { Cluster } from '../config/cluster.ts';
@@ -53,22 +53,16 @@ export async function bringBackFiles(file: string, { manifest, files }: Pick<Bac
     [lockPathOf(clusterFile), () => files.get('cluster.lock')!.toString()],
     [clusterFile, () => keepVersion(files.get('cluster.yaml')!.toString(), manifest.kubernetes)],
   ] as const) {
-    if (await isThere(path)) continue;
+    if (await exists(path)) continue;
     await writeClusterFile(path, text());
     written.push(path);
   }
   return written;
 }
 
-const isThere = (path: string): Promise<boolean> =>
-  access(path).then(
-    () => true,
-    () => false,
-  );
-
 /** Whether a backup can be restored with the cluster file, if there is one. Throws as refuseOtherCluster. */
 export async function refuseOtherFile(file: string, manifest: Manifest): Promise<void> {
-  if (await isThere(file)) refuseOtherCluster((await loadCluster(file)).cluster, manifest);
+  if (await exists(file)) refuseOtherCluster((await loadCluster(file)).cluster, manifest);
 }
 
 /** Throws BACKUP_FOREIGN (refused). */

@@ -5,7 +5,8 @@ import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { sha256Of } from '../../base/digest.ts';
 import { SlipwayError, isSlipwayError } from '../../base/errors.ts';
-import { sha256OfFile, unlessMissing, writeFileDurably } from '../files.ts';
+import { unlessMissing } from '../../base/files.ts';
+import { sha256OfFile, writeFileDurably } from '../files.ts';
 import { SIZE_LIMIT } from '../unpack.ts';
 import { get, statusError, wrap, type RequestOptions } from './http.ts';
 

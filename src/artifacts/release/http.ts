@@ -2,9 +2,9 @@ import http from 'node:http';
 import https from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { isAbort, SlipwayError, isSlipwayError, messageOf } from '../../base/errors.ts';
+import { codeOf, isAbort, SlipwayError, isSlipwayError, messageOf } from '../../base/errors.ts';
 import { patienceWithAddresses } from '../../base/patience.ts';
-import { codeOf, isDiskError } from '../files.ts';
+import { isDiskError } from '../files.ts';
 import { proxyFor } from './proxy.ts';
 
 export interface RequestOptions {

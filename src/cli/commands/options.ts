@@ -2,6 +2,7 @@ import { access, constants } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Architecture } from '../../artifacts/types.ts';
 import { messageOf, SlipwayError } from '../../base/errors.ts';
+import { exists } from '../../base/files.ts';
 
 /** The shared options of cluster commands, as typed values. */
 export interface GlobalOptions {
@@ -35,10 +36,7 @@ export function wholeNumber(value: unknown, flag: string): number {
 
 /** Before work begins whose result is to go to a file. Throws OUTPUT_UNWRITABLE (usage). */
 export async function refuseUnwritable(path: string, flag: string): Promise<void> {
-  const there = await access(path).then(
-    () => true,
-    () => false,
-  );
+  const there = await exists(path);
   const place = there ? path : dirname(path);
   try {
     await access(place, constants.W_OK);

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { createWriteStream, mkdirSync, openSync } from 'node:fs';
 import { open, readdir, readFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
-import { dirname, isAbsolute, join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { messageOf, SlipwayError } from '../../base/errors.ts';
+import { xdgDirectory } from '../../base/files.ts';
 import type { EngineEvent } from '../../engine/events.ts';
 import type { Io } from '../io.ts';
 import { jsonLine } from '../result/formatted.ts';
@@ -26,8 +26,7 @@ export type Entry = { time: string } & (
 
 /** Under the user's state directory (XDG Base Directory Specification). */
 export function logDirectory({ env }: Pick<Io, 'env'>): string {
-  const xdg = env['XDG_STATE_HOME'];
-  return join(xdg && isAbsolute(xdg) ? xdg : join(homedir(), '.local', 'state'), 'slipway', 'logs');
+  return join(xdgDirectory('XDG_STATE_HOME', env), 'logs');
 }
 
 /** The page of the last apply that has changed a cluster of this name. */

@@ -1,6 +1,6 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { gatherErrors, SlipwayError, messageOf, type Where } from '../../base/errors.ts';
+import { codeOf, gatherErrors, SlipwayError, messageOf, type Where } from '../../base/errors.ts';
 import { parseManifests, type ManifestFile, type Manifests } from '../../config/manifests.ts';
 import type { LoadedCluster } from '../../config/parse.ts';
 
@@ -40,7 +40,7 @@ async function reading<T>(path: string, where: Where, read: () => Promise<T>): P
   try {
     return await read();
   } catch (cause) {
-    const code = typeof cause === 'object' && cause !== null && 'code' in cause ? cause.code : undefined;
+    const code = codeOf(cause);
     throw new SlipwayError(
       code === 'ENOENT' || code === 'ENOTDIR'
         ? `there is no manifest at ${path}`
