@@ -6,6 +6,8 @@ import * as fields from './fields.ts';
 export const API_VERSION = 'slipway.dev/v1';
 export const KIND = 'Cluster';
 export const DEFAULT_KUBERNETES_VERSION = '1.37.2';
+
+export const DEFAULT_CLUSTER_DOMAIN = 'cluster.local';
 /** Where scheduled backups lie when nobody says otherwise. */
 export const LOCAL_BACKUPS = '/var/backups/slipway';
 export const SCHEMA_URL = 'https://slipway.dev/schema/v1/cluster.json';
@@ -116,7 +118,7 @@ const network = z.strictObject({
     .describe(
       'Networks in which nodes live; firewall rules admit these networks. Default: the private networks of the hosts, up to /16, else their addresses.',
     ),
-  clusterDomain: fields.domain.default('cluster.local').describe('DNS domain of the services. Cannot be changed later.'),
+  clusterDomain: fields.domain.default(DEFAULT_CLUSTER_DOMAIN).describe('DNS domain of the services. Cannot be changed later.'),
   flannel: z
     .strictObject({
       backend: z

@@ -2,6 +2,8 @@ import type { Cluster } from '../../config/cluster.ts';
 import type { LoadedCluster } from '../../config/parse.ts';
 import { parseCluster } from '../../config/parse.ts';
 import { type ClusterFileAnswers, renderClusterFile } from '../../config/render.ts';
+import { reservedNameComplaint } from '../../config/reserved.ts';
+import { DEFAULT_CLUSTER_DOMAIN } from '../../config/schema.ts';
 import { nodeNameComplaint } from '../../config/syntax.ts';
 import { expandHome, portablePath } from './files.ts';
 import { keyOf, type HostEntry } from './hosts-input.ts';
@@ -78,7 +80,7 @@ function settledNames({ answers: { hosts }, facts }: Known): Map<string, string>
     ({ name }) =>
       name !== undefined &&
       nodeNameComplaint(name) === undefined &&
-      !/^localhost(\.|$)/.test(name) &&
+      reservedNameComplaint(name, { clusterDomain: DEFAULT_CLUSTER_DOMAIN }) === undefined &&
       reported.filter((other) => other.name === name).length === 1,
   );
   return new Map(usable.map(({ key, name }) => [key, name!]));

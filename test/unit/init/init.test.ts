@@ -799,6 +799,12 @@ describe('what the hosts report', () => {
     expect(written().hosts.map(({ named }) => named)).toEqual([false, false]);
   });
 
+  test.each(['kubernetes', 'operator', 'a.cluster.local'])('a host that calls itself %s stays without a name', async (hostname) => {
+    const probe = hosts({ '10.0.0.11': [{ kind: 'facts', facts: { ...facts('10.0.0.11'), hostname } }] });
+    await run({ 'Hosts:': ['10.0.0.[11-12]'] }, { probe });
+    expect(written().hosts.map(({ named }) => named)).toEqual([false, true]);
+  });
+
   test('problems are shown with what to do, and say that they come first', async () => {
     const io = fakeIo({ interactive: false });
     const small = { ...facts('10.0.0.11'), os: { id: 'plan9', versionId: '4', prettyName: 'Plan 9', like: [] } };
