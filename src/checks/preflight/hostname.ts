@@ -1,7 +1,6 @@
 import { sh } from '../../base/quote.ts';
+import { nodeNameComplaint } from '../../config/syntax.ts';
 import { finding, perHost, type PreflightCheck } from './preflight.ts';
-
-const label = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 
 /** Whoever reads a node's name finds the host by it, so name and hostname must agree; of a host that was installed already only a warning, as it keeps its name. */
 export const hostname: PreflightCheck = {
@@ -31,11 +30,11 @@ export const hostname: PreflightCheck = {
             hint: 'Give it a name of its own: hostnamectl set-hostname NAME.',
           }),
         ];
-      if (!actual.split('.').every((part) => label.test(part)))
+      if (nodeNameComplaint(actual) !== undefined && facts.cluster?.host !== name)
         return [
           finding('error', name, {
             what: `its hostname ${facts.hostname === '' ? 'is empty' : `${facts.hostname} cannot be a node name`}`,
-            hint: 'A node name has lower case letters, digits, dots and dashes, and starts and ends with a letter or digit: hostnamectl set-hostname NAME.',
+            hint: 'A node name has at most 63 lower case letters, digits, dots and dashes, starts and ends with a letter or digit, and is no address: hostnamectl set-hostname NAME.',
           }),
         ];
       return [];

@@ -90,11 +90,15 @@ describe('hostname', () => {
     ['localhost.localdomain', 'its hostname is localhost.localdomain -> Give it a name of its own: hostnamectl set-hostname NAME.'],
     [
       'web_1',
-      'its hostname web_1 cannot be a node name -> A node name has lower case letters, digits, dots and dashes, and starts and ends with a letter or digit: hostnamectl set-hostname NAME.',
+      'its hostname web_1 cannot be a node name -> A node name has at most 63 lower case letters, digits, dots and dashes, starts and ends with a letter or digit, and is no address: hostnamectl set-hostname NAME.',
+    ],
+    [
+      '10.1.2.3',
+      'its hostname 10.1.2.3 cannot be a node name -> A node name has at most 63 lower case letters, digits, dots and dashes, starts and ends with a letter or digit, and is no address: hostnamectl set-hostname NAME.',
     ],
     [
       '',
-      'its hostname is empty -> A node name has lower case letters, digits, dots and dashes, and starts and ends with a letter or digit: hostnamectl set-hostname NAME.',
+      'its hostname is empty -> A node name has at most 63 lower case letters, digits, dots and dashes, starts and ends with a letter or digit, and is no address: hostnamectl set-hostname NAME.',
     ],
   ])('of a host without a name in the file must be usable: %p', (hostname, text) => {
     const cluster = clusterOf();
