@@ -1,4 +1,5 @@
 import type { Cluster, Host } from '../config/cluster.ts';
+import { isOff } from '../config/flags.ts';
 import type { Facts } from '../facts/facts.ts';
 import type { Component, Flag, PortSpec } from './component.ts';
 import { flannelGroup } from './groups.ts';
@@ -11,7 +12,7 @@ const NETWORK = `${CONFIG}/net-conf.json`;
 const CLEAR = `${CONFIG}/clear-other-backends`;
 
 /** Whether what pods send elsewhere gets the address of their node. */
-export const masquerades = ({ components }: Cluster): boolean => components['flanneld']?.args['ip-masq'] !== 'false';
+export const masquerades = ({ components }: Cluster): boolean => !isOff(components['flanneld']?.args['ip-masq']);
 
 /** Daemons that would look after our links too: where they are told not to, and how they read that. */
 const managers = {

@@ -34,3 +34,6 @@ export function flagProblems({ components }: Pick<Cluster, 'components'>, printe
     return [...flags, ...gates];
   });
 }
+
+/** Whether the value of a boolean flag says no, as Go's ParseBool reads it. A flag that is not given says nothing. */
+export const isOff = (value: string | undefined): boolean => /^(?:false|f|0)$/i.test(value ?? '');

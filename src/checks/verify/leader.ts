@@ -1,6 +1,7 @@
 import * as z from 'zod';
 import { scriptOf } from '../../base/scripts.ts';
 import { isControlPlane, KUBECTL } from '../../components/topology.ts';
+import { isOff } from '../../config/flags.ts';
 import { readAnswer } from '../../view/answer.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
 import { count, failing, verdict, type CheckContext, type VerifyFinding, type VerifyCheck } from './verify.ts';
@@ -39,10 +40,10 @@ export function leadingCheck(component: 'kube-controller-manager' | 'kube-schedu
   };
 }
 
-/** The one that bears its name. False is spelled as Go's ParseBool takes it. */
+/** The one that bears its name. */
 function takesLease(args: Readonly<Record<string, string>> = {}): boolean {
   const isMoved = 'leader-elect-resource-name' in args || 'leader-elect-resource-namespace' in args;
-  return !isMoved && !/^(?:false|f|0)$/i.test(args['leader-elect'] ?? '');
+  return !isMoved && !isOff(args['leader-elect']);
 }
 
 const leaseSchema = z.object({ spec: z.object({ holderIdentity: z.string().optional() }).optional() });

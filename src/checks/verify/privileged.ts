@@ -1,6 +1,7 @@
 import { keptImage } from '../../artifacts/catalogue.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import { KUBECTL } from '../../components/topology.ts';
+import { isOff } from '../../config/flags.ts';
 import { DENIED, EXEMPT, POD_START } from './trial.ts';
 import { unlabelledNamespace } from './trial-script.ts';
 import {
@@ -24,7 +25,7 @@ export const privileged: VerifyCheck = {
   id: 'privileged',
   title: 'A privileged pod starts where its namespace allows it, and nowhere else',
   trial: true,
-  applies: ({ cluster }) => (argsOf(cluster)['allow-privileged'] ?? 'true') === 'true',
+  applies: ({ cluster }) => !isOff(argsOf(cluster)['allow-privileged']),
   work({ namespace, pods }, { patience, render }) {
     return scriptOf('checks/privileged', {
       KUBECTL,

@@ -746,6 +746,7 @@ describe('privileged pods', () => {
     expect(say(open, { cluster: withArgs('disable-admission-plugins: PodSecurity') })).toEqual({ ok: 'pass', message: 'started on w-1' });
     const check = verifyChecks.find(({ id }) => id === 'privileged')!;
     expect([check.applies!(context()), check.applies!(context({ cluster: withArgs('allow-privileged: false') }))]).toEqual([true, false]);
+    expect(['1', '0'].map((value) => check.applies!(context({ cluster: withArgs(`allow-privileged: ${value}`) })))).toEqual([true, false]);
   });
 });
 
