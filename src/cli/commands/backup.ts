@@ -1,5 +1,5 @@
 import { dirname } from 'node:path';
-import { tryReplacing } from '../../base/writable.ts';
+import { tryTakingName } from '../../base/writable.ts';
 import { messageOf, SlipwayError } from '../../base/errors.ts';
 import { size } from '../../base/words.ts';
 import { backup as make } from '../../verbs/backup.ts';
@@ -19,7 +19,7 @@ export const backup: Handler = async ({ options: given }, io) => {
     const { name } = session.cluster;
     const output = (given['output'] as string | undefined) ?? `${name}-${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}.backup`;
     // Before anybody is asked, and before a host has work with it.
-    await tryReplacing(output).catch((cause: unknown) => {
+    await tryTakingName(output).catch((cause: unknown) => {
       throw new SlipwayError(`The backup cannot be written: ${messageOf(cause)}`, {
         code: 'BACKUP_UNWRITABLE',
         category: 'usage',

@@ -22,7 +22,7 @@ import { exitCodes } from '../result/exit-code.ts';
 import { fetchProgress, fetchWarning, type FetchProgress } from '../render/fetch-progress.ts';
 import { interruptible } from '../run/interrupt.ts';
 import type { Io } from '../io.ts';
-import { architectures } from './options.ts';
+import { architectures, refuseUnreplaceable } from './options.ts';
 import { formatted } from '../result/formatted.ts';
 import { bundlePathOf, lockPathOf, storeFor } from '../../verbs/open/store.ts';
 import { table } from '../style.ts';
@@ -33,6 +33,7 @@ export const create: Handler = async ({ options }, io) => {
   const clusterFile = resolve(String(options['file']));
   const { cluster } = await loadCluster(String(options['file']));
   const path = bundlePath(cluster, { clusterFile, given: options['output'] });
+  await refuseUnreplaceable(path, '--output');
   const progress = fetchProgress(io);
   await interruptible(io, async (signal) => {
     const systems = await systemsOf(cluster, { options, io, signal });

@@ -16,7 +16,7 @@ import { painter } from '../style.ts';
 import { columnsOf, escaped } from '../writer.ts';
 import type { Io } from '../io.ts';
 import type { Handler } from './command.ts';
-import { globalOptions, refuseUnwritable } from './options.ts';
+import { globalOptions, refuseUnreplaceable } from './options.ts';
 
 /** How many runs with this cluster go along, the last ones; and as many that only looked. */
 const RUNS = 5;
@@ -28,7 +28,7 @@ export const doctor: Handler = async ({ options: given }, io) => {
   return withSession('doctor', { options, io }, async (session) => {
     const { name } = session.cluster;
     const output = (given['output'] as string | undefined) ?? `${name}-doctor.tar.gz`;
-    await refuseUnwritable(output, '--output');
+    await refuseUnreplaceable(output, '--output');
     const { files, problem } = await examine(session);
     if (problem) io.stderr.write(`${errorText(problem, painter(io.color.stderr), columnsOf(io.stderr))}\n`);
     const unread = problem && { 'unread.txt': `${errorText(problem, painter(false))}\n` };

@@ -1,8 +1,9 @@
 import { access, constants } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Architecture } from '../../artifacts/types.ts';
-import { messageOf, SlipwayError } from '../../base/errors.ts';
+import { codeOf, messageOf, SlipwayError } from '../../base/errors.ts';
 import { exists } from '../../base/files.ts';
+import { tryTakingName, tryWriting } from '../../base/writable.ts';
 
 /** The shared options of cluster commands, as typed values. */
 export interface GlobalOptions {
@@ -34,20 +35,29 @@ export function wholeNumber(value: unknown, flag: string): number {
   });
 }
 
-/** Before work begins whose result is to go to a file. Throws OUTPUT_UNWRITABLE (usage). */
+/** Before work begins whose result is written into a file, a device or a pipe. Throws OUTPUT_UNWRITABLE (usage). */
 export async function refuseUnwritable(path: string, flag: string): Promise<void> {
   const there = await exists(path);
-  const place = there ? path : dirname(path);
-  try {
-    await access(place, constants.W_OK);
-  } catch (cause) {
-    throw new SlipwayError(`${flag} ${path} cannot be written${there ? '' : `: ${place}`}: ${messageOf(cause)}`, {
-      code: 'OUTPUT_UNWRITABLE',
-      category: 'usage',
-      hint: `name another file with ${flag}`,
-      cause,
-    });
-  }
+  // With the slash a file does not pass for a directory.
+  await (there ? tryWriting(path) : access(`${dirname(path)}/`, constants.W_OK)).catch((cause: unknown) => {
+    throw unwritable(path, { flag, cause, ...(!there && { directory: dirname(path) }) });
+  });
+}
+
+/** Before work begins whose result is a new file that takes this name. Throws OUTPUT_UNWRITABLE (usage). */
+export async function refuseUnreplaceable(path: string, flag: string): Promise<void> {
+  await tryTakingName(path).catch((cause: unknown) => {
+    throw unwritable(path, { flag, cause, ...(codeOf(cause) === 'ENOENT' && { directory: dirname(path) }) });
+  });
+}
+
+function unwritable(path: string, { flag, cause, directory }: { flag: string; cause: unknown; directory?: string }): SlipwayError {
+  return new SlipwayError(`${flag} ${path} cannot be written${directory === undefined ? '' : `: ${directory}`}: ${messageOf(cause)}`, {
+    code: 'OUTPUT_UNWRITABLE',
+    category: 'usage',
+    hint: `name another file with ${flag}`,
+    cause,
+  });
 }
 
 /** Throws OUTPUT_CONFLICT when two documents would share standard output. */
