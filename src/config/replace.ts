@@ -1,5 +1,8 @@
+import { mkdir } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
 import { messageOf, SlipwayError } from '../base/errors.ts';
+import { tryReplacing } from '../base/writable.ts';
 
 /**
  * Replaces a cluster file's text: whoever reads it, or is killed meanwhile, finds the old one or the new one. Mode and owner stay, and a link is
@@ -14,6 +17,23 @@ export async function writeClusterFile(path: string, text: string): Promise<void
       category: 'failed',
       where: { file: path },
       hint: 'The hosts are as the run has made them: give yourself the right to write there, and run the same command again.',
+      cause: error,
+    });
+  }
+}
+
+/** Writes a cluster file or its lock before any host is touched, whole or not at all. Throws SlipwayError CLUSTER_FILE_UNWRITABLE (usage). */
+export async function createFile(path: string, text: string): Promise<void> {
+  try {
+    await mkdir(dirname(path), { recursive: true });
+    await tryReplacing(path);
+    await writeFileAtomic(path, text);
+  } catch (error) {
+    throw new SlipwayError(`Cannot write ${path}: ${messageOf(error)}`, {
+      code: 'CLUSTER_FILE_UNWRITABLE',
+      category: 'usage',
+      where: { file: path },
+      hint: 'No host was changed: give yourself the right to write there, or name another cluster file.',
       cause: error,
     });
   }

@@ -10,7 +10,7 @@ import { etcdMembers } from '../components/topology.ts';
 import type { Cluster } from '../config/cluster.ts';
 import { keepVersion } from '../config/edit.ts';
 import { loadCluster } from '../config/load.ts';
-import { writeClusterFile } from '../config/replace.ts';
+import { createFile } from '../config/replace.ts';
 import type { LocalHandler } from '../engine/materials.ts';
 import { runPipeline, together, type Finish } from '../engine/pipeline.ts';
 import type { SendParameters, SnapshotToRestore } from '../phases/restore-backup.ts';
@@ -42,7 +42,7 @@ export async function restore(open: OpenCluster, { confirm, ...from }: RestoreOp
 
 /**
  * Puts beside the cluster file what the operator has lost of it: the state directory, cluster.lock, and the file itself. What is there stays as it is. Returns the
- * paths that were written. Throws STATE_OF_ANOTHER_CLUSTER (refused).
+ * paths that were written. Throws STATE_OF_ANOTHER_CLUSTER (refused), CLUSTER_FILE_UNWRITABLE (usage).
  */
 export async function bringBackFiles(file: string, { manifest, files }: Pick<Backup, 'manifest' | 'files'>): Promise<string[]> {
   const clusterFile = resolve(file);
@@ -54,7 +54,7 @@ export async function bringBackFiles(file: string, { manifest, files }: Pick<Bac
     [clusterFile, () => keepVersion(files.get('cluster.yaml')!.toString(), manifest.kubernetes)],
   ] as const) {
     if (await exists(path)) continue;
-    await writeClusterFile(path, text());
+    await createFile(path, text());
     written.push(path);
   }
   return written;

@@ -94,7 +94,7 @@ const fixed = /^src\/base\/scripts\.ts$/;
 
 /** The parts of pure rooms that read files or hosts: what is read there is passed in elsewhere. */
 const impure = [
-  /^src\/config\/(load|paths|parse)\.ts$/,
+  /^src\/config\/(load|paths|parse|replace)\.ts$/,
   /^src\/phases\/context\/(gather|operator)\.ts$/,
   /^src\/verbs\/guards\/(bundle|left-out|lock|preflight|quorum|rehearsal)\.ts$/,
 ];

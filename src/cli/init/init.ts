@@ -21,7 +21,7 @@ import type { Answers, Known } from './questions.ts';
 import { checkControlPlanes } from './roles.ts';
 import { createSurvey, type Survey } from './survey.ts';
 import type { Wizard } from './wizard.ts';
-import { mayWrite, writeClusterFile } from './write.ts';
+import { mayWrite, writeDraft } from './write.ts';
 
 export type { InitOptions } from './options.ts';
 
@@ -236,7 +236,7 @@ interface Finish {
 /** Writes the file; what comes next is said, or done when the person wants it. */
 async function finish(wizard: Wizard, { draft, blocked, person, next, confided }: Finish): Promise<number> {
   const { options, say } = wizard;
-  await writeClusterFile(wizard, draftText(draft));
+  await writeDraft(wizard, draftText(draft));
   keptFor(wizard).forget();
   if (options.file === '-') return exitCodes.ok;
   say(`Wrote ${options.file}.`);

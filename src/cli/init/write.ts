@@ -1,8 +1,6 @@
 import { existsSync } from 'node:fs';
-import { mkdir } from 'node:fs/promises';
-import { dirname } from 'node:path';
-import writeFileAtomic from 'write-file-atomic';
-import { messageOf, SlipwayError } from '../../base/errors.ts';
+import { SlipwayError } from '../../base/errors.ts';
+import { createFile } from '../../config/replace.ts';
 import { document } from '../writer.ts';
 import { aborted, type Person } from '../ask/person.ts';
 import type { Wizard } from './wizard.ts';
@@ -23,21 +21,7 @@ export async function mayWrite({ options, file, say }: Wizard, person: Person | 
   });
 }
 
-/** Writes the file whole or not at all. */
-export async function writeClusterFile({ options, io, file }: Wizard, text: string): Promise<void> {
-  if (options.file === '-') {
-    io.stdout.write(document(text));
-    return;
-  }
-  try {
-    await mkdir(dirname(file), { recursive: true });
-    await writeFileAtomic(file, text);
-  } catch (error) {
-    throw new SlipwayError(`Cannot write ${options.file}: ${messageOf(error)}`, {
-      code: 'CLUSTER_FILE_UNWRITABLE',
-      category: 'usage',
-      where: { file },
-      cause: error,
-    });
-  }
+export async function writeDraft({ options, io, file }: Wizard, text: string): Promise<void> {
+  if (options.file === '-') io.stdout.write(document(text));
+  else await createFile(file, text);
 }

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
@@ -81,4 +81,9 @@ test('the plan shows what changes in files', async () => {
     return { kind: 'unchanged' };
   });
   expect(await restored('1.36.3', OLDER)).toContain('+new line');
+});
+
+test('a file that cannot come back is not told of as if hosts had been changed', async () => {
+  await symlink('cluster.lock', at('cluster.lock'));
+  expect(await restored('1.37.2', CLUSTER)).toMatch(/CLUSTER_FILE_UNWRITABLE[^]*No host was changed/);
 });
