@@ -1,4 +1,4 @@
-import { SlipwayError, isSlipwayError } from '../base/errors.ts';
+import { reworded, SlipwayError, isSlipwayError } from '../base/errors.ts';
 import type { ArtefactOrigin, ArtifactsConfig } from '../config/cluster.ts';
 import { bundleSource } from './bundle.ts';
 import { goSource } from './go/source.ts';
@@ -89,12 +89,9 @@ function divided(choose: (wanted: Wanted) => Promise<Source>): Source {
 /** Where nothing but the lock speaks for a build. */
 function orReleases(error: unknown): never {
   if (!isSlipwayError(error) || error.code !== 'ARTIFACT_TOOL_MISSING') throw error;
-  throw new SlipwayError(`${error.message}, and cluster.lock is of builds from Go modules`, {
-    code: error.code,
-    category: error.category,
-    evidence: error.evidence,
+  throw reworded(error, {
+    message: `${error.message}, and cluster.lock is of builds from Go modules`,
     hint: `${error.hint} Or change over to releases, which replaces the binaries on all hosts: SLIPWAY_ARTIFACTS_SOURCE=release slipway artifacts lock`,
-    cause: error,
   });
 }
 

@@ -57,6 +57,12 @@ export function isSlipwayError(error: unknown): error is SlipwayError {
   return typeof error === 'object' && error !== null && mark in error;
 }
 
+/** The same error in other words: what is not named stays. */
+export function reworded(error: SlipwayError, changes: { message?: string; hint?: string }): SlipwayError {
+  const { message, code, category, where, hint, evidence, cause } = error;
+  return new SlipwayError(changes.message ?? message, { code, category, where, hint: changes.hint ?? hint, evidence, cause });
+}
+
 /** Several errors of equal standing, e.g. every problem of a cluster file or one per host. */
 export class SlipwayErrors extends SlipwayError {
   readonly errors: readonly SlipwayError[];

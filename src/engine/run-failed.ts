@@ -1,4 +1,4 @@
-import { SlipwayError, SlipwayErrors, isSlipwayError } from '../base/errors.ts';
+import { reworded, SlipwayError, SlipwayErrors, isSlipwayError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { INCOMING } from './actions/artefact.ts';
 import type { Failure, Outcome, Unfinished } from './execute.ts';
@@ -47,8 +47,7 @@ function connectionLostIn(error: SlipwayError, failures: readonly Failure[]): Sl
   const words = (some: readonly Failure[]): string => some.map(({ step }) => step.summary).join('; ');
   const begun = failures.filter((failure) => failure.begun);
   const when = begun.length > 0 ? `in the middle of: ${words(begun)}` : `before it began to: ${words(failures.slice(0, 1))}`;
-  const { message, code, category, where, hint, cause } = error;
-  return new SlipwayError(`${message}, ${when}`, { code, category, where, hint, cause });
+  return reworded(error, { message: `${error.message}, ${when}` });
 }
 
 function stepsUnfinished(unfinished: readonly Unfinished[]): SlipwayError {

@@ -1,5 +1,5 @@
 import { remove as playbook } from '../../playbooks/remove.ts';
-import { isSlipwayError, SlipwayError } from '../base/errors.ts';
+import { isSlipwayError, reworded } from '../base/errors.ts';
 import { removeHost } from '../config/edit.ts';
 import type { Finish } from '../engine/pipeline.ts';
 import type { Removal } from '../phases/remove/removal.ts';
@@ -36,7 +36,7 @@ export async function remove(open: OpenCluster, { removal, confirm }: RemoveOpti
 /** A host that does not answer may be gone for ever. */
 function orDead(error: unknown, names: readonly string[]): unknown {
   if (!isSlipwayError(error) || error.category !== 'unreachable' || !names.includes(error.where.host ?? '')) return error;
-  const { message, code, category, where, evidence, hint } = error;
+  const { where, hint } = error;
   const dead = `when it is gone for ever: slipway remove ${where.host} --dead`;
-  return new SlipwayError(message, { code, category, where, evidence, cause: error, hint: hint === undefined ? dead : `${hint}; ${dead}` });
+  return reworded(error, { hint: hint === undefined ? dead : `${hint}; ${dead}` });
 }

@@ -2,7 +2,7 @@ import http from 'node:http';
 import https from 'node:https';
 import { isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { codeOf, isAbort, SlipwayError, isSlipwayError, messageOf } from '../../base/errors.ts';
+import { codeOf, isAbort, reworded, SlipwayError, isSlipwayError, messageOf } from '../../base/errors.ts';
 import { patienceWithAddresses } from '../../base/patience.ts';
 import { isDiskError } from '../files.ts';
 import { proxyFor } from './proxy.ts';
@@ -54,13 +54,9 @@ export async function get(address: string, options: RequestOptions = {}): Promis
 /** Whoever named a mirror does not expect to hear of another site. */
 function afterRedirect(error: unknown, from: URL, to: URL): unknown {
   if (!isSlipwayError(error) || error.code !== 'ARTIFACT_SOURCE_UNREACHABLE') return error;
-  const { message, code, category, hint, evidence, cause } = error;
-  return new SlipwayError(`${from.host} redirects to ${to.host}, and ${message}`, {
-    code,
-    category,
-    hint: `If ${from.host} is a mirror, have it follow redirects itself. ${hint}`,
-    evidence,
-    cause,
+  return reworded(error, {
+    message: `${from.host} redirects to ${to.host}, and ${error.message}`,
+    hint: `If ${from.host} is a mirror, have it follow redirects itself. ${error.hint}`,
   });
 }
 
