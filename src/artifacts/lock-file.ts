@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { LineCounter, parseDocument, stringify } from 'yaml';
 import { SlipwayError, SlipwayErrors, messageOf } from '../base/errors.ts';
 import { unlessMissing } from '../base/files.ts';
+import { andMore } from '../base/words.ts';
 import { writeFileDurably } from './files.ts';
 import { lockSchema } from './schema.ts';
 import type { Artefact, Lock, LockedArtefact } from './types.ts';
@@ -92,7 +93,7 @@ export function requireLocked(lock: Lock, artefacts: readonly Omit<Artefact, 'fi
     .filter((artefact) => !lockedIn(lock, artefact))
     .map(({ name, version, arch }) => `${name} ${version} (${arch})`);
   if (missing.length === 0) return;
-  throw new SlipwayError(`${lockPath} does not know ${missing[0]}${missing.length > 1 ? ` and ${missing.length - 1} more` : ''}`, {
+  throw new SlipwayError(`${lockPath} does not know ${andMore(missing, 1)}`, {
     code: 'ARTIFACT_NOT_LOCKED',
     category: 'refused',
     where: { file: lockPath },

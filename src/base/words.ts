@@ -8,6 +8,16 @@ export function several(names: readonly string[], things = 'hosts'): string {
   return names.length <= 6 ? list(names) : `${names.length} ${things} (${names.slice(0, 5).join(', ')}, ...)`;
 }
 
+/** `1 host`, `2 hosts`. */
+export function count(n: number, noun: string, plural = `${noun}s`): string {
+  return `${n} ${n === 1 ? noun : plural}`;
+}
+
+/** `a, b and 3 more`: the first so many, and how many others there are. */
+export function andMore(words: readonly string[], shown: number): string {
+  return `${words.slice(0, shown).join(', ')}${words.length > shown ? ` and ${words.length - shown} more` : ''}`;
+}
+
 /** Bytes as a reader's KiB, MiB or GiB. */
 export function size(bytes: number): string {
   if (bytes < 2 ** 20) return `${Math.ceil(bytes / 2 ** 10)} KiB`;

@@ -53,6 +53,11 @@ export function cut(text: string, columns: number): string {
   return line.length <= columns ? line : columns < 2 ? '' : `${line.slice(0, columns - 1).trimEnd()}…`;
 }
 
+/** As `cut`, of a line whose spaces make columns. */
+export function clipped(text: string, width: number): string {
+  return text.length <= width ? text : `${text.slice(0, width - 1)}…`;
+}
+
 /** What is not known to the second: `a few seconds`, `about 40 s`, `about 3 min`. */
 export function roughly(ms: number): string {
   if (ms < 7_500) return 'a few seconds';
@@ -60,5 +65,7 @@ export function roughly(ms: number): string {
 }
 
 export function seconds(ms: number): string {
-  return ms < 60_000 ? `${(ms / 1000).toFixed(1)} s` : `${Math.floor(ms / 60_000)} min ${Math.round((ms % 60_000) / 1000)} s`;
+  if (ms < 59_950) return `${(ms / 1000).toFixed(1)} s`;
+  const whole = Math.round(ms / 1000);
+  return `${Math.floor(whole / 60)} min ${whole % 60} s`;
 }

@@ -1,5 +1,6 @@
 import { rmdir } from 'node:fs/promises';
 import { codeOf } from '../base/errors.ts';
+import { count } from '../base/words.ts';
 import { removeFiles } from './files.ts';
 import { removeTree } from './fs.ts';
 import { switchOff } from './host.ts';
@@ -30,7 +31,7 @@ export async function labDown(options: LabDownOptions = {}): Promise<void> {
   await requireMachine();
   await withLock(labLock(name), { wait: false, what: `lab "${name}"` }, async () => {
     const record = await readRecord(name);
-    if (record !== undefined) onProgress(`removing ${String(record.hosts.length)} hosts`);
+    if (record !== undefined) onProgress(`removing ${count(record.hosts.length, 'host')}`);
     await (record === undefined ? removeTree(labRoot(name)) : remove(record));
   });
   await removePartialImages();

@@ -1,6 +1,7 @@
 import { cp, mkdir, readdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SlipwayError } from '../base/errors.ts';
+import { count } from '../base/words.ts';
 import { run } from './command.ts';
 import { keptFiles } from './files.ts';
 import { checkLabel, checkName } from './names.ts';
@@ -35,7 +36,7 @@ export async function labSnapshot({ name = 'lab', label, onProgress = () => unde
       if (lab.state !== 'up') throw incomplete(lab);
       if ((await readSnapshot(label)) !== undefined) throw exists(label);
       const files = await keptFiles(lab.directory);
-      onProgress(`shutting down ${String(lab.hosts.length)} hosts`);
+      onProgress(`shutting down ${count(lab.hosts.length, 'host')}`);
       await Promise.all(lab.hosts.map((host) => shutDown(lab, host)));
       onProgress('copying their disks');
       const record = await keep(lab, label, files);

@@ -1,6 +1,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { SlipwayError } from '../base/errors.ts';
+import { count } from '../base/words.ts';
 import { run } from './command.ts';
 import { makeDisk } from './disk.ts';
 import type { DiskOptions } from './disk.ts';
@@ -91,7 +92,7 @@ async function make(name: string, options: LabUpOptions): Promise<LabRecord> {
   await mkdir(ssh, { recursive: true, mode: 0o700 });
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', `slipway-lab-${name}`, '-f', join(ssh, 'id_ed25519')], { bound: true });
   await networkUp(record);
-  onProgress(`starting ${String(record.hosts.length)} ${record.hosts.length === 1 ? 'host' : 'hosts'}`);
+  onProgress(`starting ${count(record.hosts.length, 'host')}`);
   const disk: DiskOptions = { publicKey: await readFile(join(ssh, 'id_ed25519.pub'), 'utf8'), sudoPassword: options.sudoPassword };
   const keys = await Promise.all(
     record.hosts.map(async (host) => {

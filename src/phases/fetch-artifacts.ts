@@ -1,4 +1,5 @@
 import type { Artefact } from '../artifacts/types.ts';
+import { count } from '../base/words.ts';
 import type { Phase } from '../engine/phase.ts';
 import { OPERATOR } from '../engine/step.ts';
 import { plannedHosts, type Context } from './context/context.ts';
@@ -22,7 +23,7 @@ export const fetchArtifacts: Phase<Context> = {
       {
         id: fetchStep,
         host: OPERATOR,
-        summary: `fetch ${artefacts.length} ${artefacts.length === 1 ? 'artefact' : 'artefacts'} for Kubernetes ${context.versions.kubernetes}`,
+        summary: `fetch ${count(artefacts.length, 'artefact')} for Kubernetes ${context.versions.kubernetes}`,
         action: { kind: 'local', task: 'fetch', parameters },
       },
     ];

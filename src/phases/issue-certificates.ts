@@ -1,6 +1,6 @@
 import { sha256Of } from '../base/digest.ts';
 import { groupBy } from '../base/group.ts';
-import { list } from '../base/words.ts';
+import { count, list } from '../base/words.ts';
 import { declarations, type Declared } from '../components/declare.ts';
 import type { Reference } from '../components/component.ts';
 import { isServer } from '../components/topology.ts';
@@ -69,7 +69,7 @@ export const issueCertificates: Phase<Context> = {
       steps.push({
         id: issueStep(host),
         host: OPERATOR,
-        summary: `issue ${due.length} ${due.length === 1 ? 'certificate' : 'certificates'} for ${host.name} (${due.map(({ name }) => name).join(', ')})`,
+        summary: `issue ${count(due.length, 'certificate')} for ${host.name} (${due.map(({ name }) => name).join(', ')})`,
         action: { kind: 'local', task: 'issue', parameters },
         ...(authorities.length + rotating.length > 0 ? { needs: [sharedStep] } : {}),
         // All that a new cluster has to do begins with what its servers are given.
@@ -95,8 +95,8 @@ function inStages(inventory: Inventory, names: readonly Rotatable[]): string[] {
 function madeForAll(authorities: readonly string[], documents: readonly string[]): string {
   const secrets = documents.filter((name) => name !== 'cluster-id').length;
   return list([
-    ...(authorities.length > 0 ? [`${authorities.length} certificate authorities`] : []),
-    ...(secrets > 0 ? [`${secrets} shared secrets`] : []),
+    ...(authorities.length > 0 ? [count(authorities.length, 'certificate authority', 'certificate authorities')] : []),
+    ...(secrets > 0 ? [count(secrets, 'shared secret')] : []),
     ...(secrets < documents.length ? ["the cluster's id"] : []),
   ]);
 }

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
+import { count } from '../base/words.ts';
 import type { AuthorityRecord, CertificateSpec, Inventory, Issued, Requested } from './types.ts';
 
 /** One year for a leaf, at most. */
@@ -119,7 +120,6 @@ function nearItsEnd(
   return { issue: `expires in ${days(left / day)}` };
 }
 
-function days(count: number): string {
-  if (count < 1) return 'less than a day';
-  return Math.floor(count) === 1 ? '1 day' : `${Math.floor(count)} days`;
+function days(left: number): string {
+  return left < 1 ? 'less than a day' : count(Math.floor(left), 'day');
 }

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { lockedIn, readLock } from '../artifacts/lock-file.ts';
 import { messageOf, SlipwayError } from '../base/errors.ts';
+import { andMore } from '../base/words.ts';
 import { tryReplacing } from '../base/writable.ts';
 import type { Plan } from '../engine/plan.ts';
 import type { Context } from '../phases/context/context.ts';
@@ -22,17 +23,14 @@ export async function claimOwnFiles(plan: Plan, { file, state }: Pick<OpenCluste
   try {
     await tryReplacing(lockPath);
   } catch (cause) {
-    const [first] = unlocked;
-    throw new SlipwayError(
-      `${lockPath} does not know ${first!.name} ${first!.version}${unlocked.length > 1 ? ` and ${unlocked.length - 1} more` : ''}, and cannot be written: ${messageOf(cause)}`,
-      {
-        code: 'ARTIFACT_NOT_LOCKED',
-        category: 'refused',
-        where: { file: lockPath },
-        cause,
-        hint: 'Run `slipway artifacts lock` where it can be written, and commit the result; or give yourself the right to write there.',
-      },
-    );
+    const names = unlocked.map(({ name, version }) => `${name} ${version}`);
+    throw new SlipwayError(`${lockPath} does not know ${andMore(names, 1)}, and cannot be written: ${messageOf(cause)}`, {
+      code: 'ARTIFACT_NOT_LOCKED',
+      category: 'refused',
+      where: { file: lockPath },
+      cause,
+      hint: 'Run `slipway artifacts lock` where it can be written, and commit the result; or give yourself the right to write there.',
+    });
   }
 }
 

@@ -1,6 +1,7 @@
 import { supportEnds } from '../artifacts/catalogue.ts';
 import type { SlipwayError } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
+import { count } from '../base/words.ts';
 import { certificates, firstEnds, SOON } from '../checks/verify/certificates.ts';
 import { NO_QUORUM } from '../checks/verify/etcd.ts';
 import type { Answer } from '../checks/verify/index.ts';
@@ -305,7 +306,7 @@ function ownStatus(context: Context, host: Host): OwnStatus {
 function certificateStatus(first: number | undefined, now: number): Pick<HostStatus, 'certificates' | 'firstCertificateEnds'> {
   if (first === undefined) return { certificates: 'none issued', firstCertificateEnds: undefined };
   return {
-    certificates: first <= now ? 'expired' : `${Math.floor((first - now) / DAY)} days left`,
+    certificates: first <= now ? 'expired' : `${count(Math.floor((first - now) / DAY), 'day')} left`,
     firstCertificateEnds: new Date(first).toISOString(),
   };
 }

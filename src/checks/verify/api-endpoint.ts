@@ -1,8 +1,9 @@
 import { sh, type Shell } from '../../base/quote.ts';
+import { count } from '../../base/words.ts';
 import { ENDPOINT_BACKEND, ENDPOINT_SOCKET } from '../../components/api-endpoint.ts';
 import { API_ENDPOINT_PORT, controlPlanes, isNode } from '../../components/topology.ts';
 import { asked } from './health.ts';
-import { count, failing, list, verdict, type CheckContext, type VerifyCheck, type VerifyFinding } from './verify.ts';
+import { failing, list, verdict, type CheckContext, type VerifyCheck, type VerifyFinding } from './verify.ts';
 
 const QUESTION = `show servers state ${ENDPOINT_BACKEND}`;
 const PERL =

@@ -1,6 +1,7 @@
+import { count } from '../../base/words.ts';
 import { controlPlanes, isControlPlane, KUBECTL } from '../../components/topology.ts';
 import { nodesFrom } from '../../view/nodes.ts';
-import { count, failing, list, notTried, verdict, type VerifyCheck } from './verify.ts';
+import { failing, list, notTried, verdict, type VerifyCheck } from './verify.ts';
 
 const hint = 'journalctl -u kube-apiserver on the host tells more; it cannot be ready before etcd is';
 

@@ -1,7 +1,8 @@
 import { quote } from '../../base/quote.ts';
+import { count } from '../../base/words.ts';
 import { controlPlanes, isControlPlane, KUBECTL } from '../../components/topology.ts';
 import { asked } from './health.ts';
-import { count, failing, flagOf, verdict, warning, type VerifyCheck } from './verify.ts';
+import { failing, flagOf, verdict, warning, type VerifyCheck } from './verify.ts';
 
 const FLAG = { component: 'kube-apiserver', flag: 'audit-log-path' };
 

@@ -1,11 +1,11 @@
 import { groupBy } from '../../base/group.ts';
+import { count } from '../../base/words.ts';
 import type { Host } from '../../config/cluster.ts';
 import { signsElsewhere } from '../../pki/rotation.ts';
 import type { CertificateSpec } from '../../pki/types.ts';
 import { certificatesProbe, heldIn } from '../../view/certificates.ts';
 import { asked } from './health.ts';
 import {
-  count,
   declared,
   failing,
   verdict,

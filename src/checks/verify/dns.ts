@@ -1,6 +1,7 @@
+import { count } from '../../base/words.ts';
 import { hasDnsCache, nameServers } from '../../components/dns-cache.ts';
 import { isNode } from '../../components/topology.ts';
-import { count, failing, notTried, verdict, warning, type VerifyCheck } from './verify.ts';
+import { failing, notTried, verdict, warning, type VerifyCheck } from './verify.ts';
 
 /** How an answer begins when it is the name that is not found. */
 const LOOKUP = /^lookup /;

@@ -1,11 +1,12 @@
 import * as z from 'zod';
+import { count } from '../../base/words.ts';
 import { ETCDCTL } from '../../components/etcd.ts';
 import { etcdMembers, isControlPlane, isEtcdMember } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { readAnswer } from '../../view/answer.ts';
 import { peerUrl, splitOf } from '../../view/members.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
-import { count, failing, list, verdict, warning, type CheckContext, type VerifyFinding, type VerifyCheck } from './verify.ts';
+import { failing, list, verdict, warning, type CheckContext, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
 /** Of the quota; when it is used up etcd takes no more writes. */
 const FULL = 0.8;

@@ -1,6 +1,7 @@
 import { scriptOf } from '../../base/scripts.ts';
+import { count } from '../../base/words.ts';
 import { isNode, KUBECTL } from '../../components/topology.ts';
-import { count, failing, notTried, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
+import { failing, notTried, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
 /** Seconds. */
 const PATIENCE = 35;

@@ -1,3 +1,4 @@
+import { count } from '../../base/words.ts';
 import { flannelLinks } from '../../components/flanneld.ts';
 import { sha256Of } from '../../base/digest.ts';
 import { groupBy } from '../../base/group.ts';
@@ -8,7 +9,7 @@ import { networkOf, parseNetwork } from '../../config/addresses.ts';
 import type { Host } from '../../config/cluster.ts';
 import { isNode, leasesInEtcd, nodeAddress } from '../../components/topology.ts';
 import { asked } from './health.ts';
-import { count, failing, list, verdict, type CheckContext, type VerifyCheck, type VerifyContext, type VerifyFinding } from './verify.ts';
+import { failing, list, verdict, type CheckContext, type VerifyCheck, type VerifyContext, type VerifyFinding } from './verify.ts';
 
 /** Above so many nodes each tells the digest of its ways: lists of all others from everybody grow with the square of their number. */
 const LISTED = 50;

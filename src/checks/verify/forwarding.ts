@@ -1,6 +1,7 @@
+import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
 import { asked } from './health.ts';
-import { count, failing, list, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
+import { failing, list, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
 const CHAIN = 'SLIPWAY-FORWARD';
 /** Seconds: a firewall flushes the rules of others when it reloads, and the script that puts ours back looks every ten. */

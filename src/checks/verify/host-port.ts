@@ -1,5 +1,6 @@
+import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
-import { count, failing, notTried, verdict, type VerifyCheck, type VerifyContext } from './verify.ts';
+import { failing, notTried, verdict, type VerifyCheck, type VerifyContext } from './verify.ts';
 
 /** Below the ports that clients and NodePort Services get. */
 const FIRST = 20_000;

@@ -1,4 +1,5 @@
-import { count, failing, verdict, type VerifyCheck } from './verify.ts';
+import { count } from '../../base/words.ts';
+import { failing, verdict, type VerifyCheck } from './verify.ts';
 
 export const hosts: VerifyCheck = {
   id: 'hosts',

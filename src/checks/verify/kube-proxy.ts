@@ -1,6 +1,7 @@
+import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
-import { count, verdict, type VerifyCheck } from './verify.ts';
+import { verdict, type VerifyCheck } from './verify.ts';
 
 export const kubeProxy: VerifyCheck = {
   id: 'kube-proxy',

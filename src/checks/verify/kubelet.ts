@@ -1,8 +1,9 @@
 import { quote } from '../../base/quote.ts';
+import { count } from '../../base/words.ts';
 import { containerdPlace } from '../../components/containerd.ts';
 import { BIN, isNode } from '../../components/topology.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
-import { count, failing, verdict, type CheckContext, type VerifyCheck, type VerifyFinding } from './verify.ts';
+import { failing, verdict, type CheckContext, type VerifyCheck, type VerifyFinding } from './verify.ts';
 
 const SILENT = '@containerd is silent';
 

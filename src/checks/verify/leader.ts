@@ -1,10 +1,11 @@
 import * as z from 'zod';
 import { scriptOf } from '../../base/scripts.ts';
+import { count } from '../../base/words.ts';
 import { isControlPlane, KUBECTL } from '../../components/topology.ts';
 import { isOff } from '../../config/flags.ts';
 import { readAnswer } from '../../view/answer.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
-import { count, failing, verdict, type CheckContext, type VerifyFinding, type VerifyCheck } from './verify.ts';
+import { failing, verdict, type CheckContext, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
 /** Seconds: a leader renews its lease every 2 s and loses it after 15 s (client-go's leader election as both components use it). */
 const LEASE = 15;
@@ -33,7 +34,7 @@ export function leadingCheck(component: 'kube-controller-manager' | 'kube-schedu
       const findings = [...healthFindings(context, component), ...leaseFindings(context, component)];
       const holder = holderOf(context);
       return verdict(findings, {
-        message: `${count(asked(context).length, 'process')} well${holder ? `, ${holder} leads` : ''}`.replace('processs', 'processes'),
+        message: `${count(asked(context).length, 'process', 'processes')} well${holder ? `, ${holder} leads` : ''}`,
         data: { leader: holder },
       });
     },

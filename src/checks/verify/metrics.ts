@@ -1,10 +1,11 @@
 import * as z from 'zod';
 import { sh, type Shell } from '../../base/quote.ts';
+import { count } from '../../base/words.ts';
 import { isControlPlane, isNode, KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { readAnswer } from '../../view/answer.ts';
 import { asked } from './health.ts';
-import { count, failing, notTried, verdict, type VerifyCheck } from './verify.ts';
+import { failing, notTried, verdict, type VerifyCheck } from './verify.ts';
 
 const metricsSchema = z.object({ items: z.array(z.object({ metadata: z.object({ name: z.string() }) })) });
 

@@ -1,11 +1,11 @@
 import { sh } from '../../base/quote.ts';
+import { count } from '../../base/words.ts';
 import { versionsOn } from '../../components/declare.ts';
 import { controlPlanes, isControlPlane, isNode, KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { parseNodes, PRINT_NODES, registeredNodes, type Nodes } from '../../view/nodes.ts';
 import { settled } from './settled.ts';
 import {
-  count,
   failing,
   notTried,
   verdict,

@@ -1,6 +1,7 @@
+import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
-import { count, failing, list, notTried, verdict, type VerifyCheck, type VerifyContext } from './verify.ts';
+import { failing, list, notTried, verdict, type VerifyCheck, type VerifyContext } from './verify.ts';
 
 /** The pods' way out has somebody at its end whom every node needs: its first name server that is not the host itself. */
 export function targetOf({ facts }: VerifyContext, host: Host): string | undefined {

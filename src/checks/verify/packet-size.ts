@@ -1,5 +1,6 @@
+import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
-import { count, failing, list, notTried, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
+import { failing, list, notTried, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
 /** A network between the hosts that carries less than it says lets small packets pass, and every real transfer hang. */
 export const packetSize: VerifyCheck = {

@@ -1,5 +1,6 @@
+import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
-import { count, failing, list, notTried, verdict, type CheckResult, type VerifyFinding, type Trial, type VerifyCheck } from './verify.ts';
+import { failing, list, notTried, verdict, type CheckResult, type VerifyFinding, type Trial, type VerifyCheck } from './verify.ts';
 
 export const podNetwork: VerifyCheck = {
   id: 'pod-network',

@@ -1,6 +1,7 @@
+import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
 import { DENIED, EXEMPT, PULLS, UNANSWERED } from './trial.ts';
-import { count, failing, notTried, verdict, warning, type VerifyCheck } from './verify.ts';
+import { failing, notTried, verdict, warning, type VerifyCheck } from './verify.ts';
 
 /** What a pod that does not start says, and what it points to. */
 const signs: readonly (readonly [RegExp, string])[] = [

@@ -1,5 +1,6 @@
+import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
-import { count, failing, notTried, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
+import { failing, notTried, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
 export const services: VerifyCheck = {
   id: 'services',

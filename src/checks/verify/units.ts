@@ -1,10 +1,10 @@
+import { count } from '../../base/words.ts';
 import type { Host } from '../../config/cluster.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import { hasLostData } from '../../view/members.ts';
 import { hintFor, lastWords, relevantLines } from './unit-log.ts';
 import {
   COMING_UP,
-  count,
   declared,
   failing,
   verdict,

@@ -1,4 +1,4 @@
-import { list as listOf } from '../../base/words.ts';
+import { andMore, list as listOf } from '../../base/words.ts';
 import type { ComponentVersions } from '../../artifacts/catalogue.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import type { Emit } from '../../engine/events.ts';
@@ -213,13 +213,7 @@ function joined(texts: readonly (string | undefined)[], separator: string): stri
 /** `a`, `a and b`, `a, b and c`; many are cut. */
 export function list(words: readonly string[], most = 8): string {
   const unique = [...new Set(words)];
-  if (unique.length > most) return `${unique.slice(0, most - 1).join(', ')} and ${unique.length - most + 1} more`;
-  return listOf(unique);
-}
-
-/** `1 host`, `2 hosts`. */
-export function count(n: number, noun: string): string {
-  return `${n} ${noun}${n === 1 ? '' : 's'}`;
+  return unique.length > most ? andMore(unique, most - 1) : listOf(unique);
 }
 
 /** What the components declare for a host. */

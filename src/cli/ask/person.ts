@@ -16,6 +16,7 @@ import { emitKeypressEvents, type Interface } from 'node:readline';
 import { SlipwayError } from '../../base/errors.ts';
 import type { Io } from '../io.ts';
 import type { Paint } from '../style.ts';
+import { clipped } from '../style.ts';
 import { screen, shown } from '../writer.ts';
 
 /** The person wants to return to the question before. */
@@ -311,8 +312,4 @@ function screenOf(rl: unknown): { write(text: string): void } {
       output.mute();
     },
   };
-}
-
-function clipped(text: string, width: number): string {
-  return text.length <= width ? text : `${text.slice(0, width - 1)}…`;
 }

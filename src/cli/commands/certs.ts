@@ -1,7 +1,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf, SlipwayError } from '../../base/errors.ts';
-import { list } from '../../base/words.ts';
+import { count, list } from '../../base/words.ts';
 import { rotatableName, rotatedSecrets, type Rotatable } from '../../pki/rotation.ts';
 import { authorities } from '../../pki/types.ts';
 import { certificates, needsRenewal } from '../../verbs/certificates.ts';
@@ -27,7 +27,7 @@ export const status: Handler = async ({ options: given }, io) => {
     const data = await certificates(session);
     await session.settleDisplay();
     const left = (days: number | undefined): string =>
-      days === undefined ? 'not there, or no certificate' : days < 0 ? 'has ended' : `${days} days`;
+      days === undefined ? 'not there, or no certificate' : days < 0 ? 'has ended' : count(days, 'day');
     const text = (): string =>
       [
         table(
@@ -126,9 +126,7 @@ export const requests: Handler = async ({ args: names, options: given }, io) => 
         cause,
       });
     }
-    io.stderr.write(
-      `Written to ${directory}: ${open.size} ${open.size === 1 ? 'request' : 'requests'}. When they are signed: slipway certs import FILE...\n`,
-    );
+    io.stderr.write(`Written to ${directory}: ${count(open.size, 'request')}. When they are signed: slipway certs import FILE...\n`);
     return exitCodes.ok;
   });
 };
@@ -140,7 +138,7 @@ export const importSigned: Handler = async ({ args, options: given }, io) => {
     const { taken, left, next } = await takeSigned(session, files);
     await session.settleDisplay();
     const missing = left.length > 0 ? `Not signed yet: ${list(left)}.` : `The hosts get them with: ${next}`;
-    io.stderr.write(`Taken: ${taken.length} ${taken.length === 1 ? 'certificate' : 'certificates'}. ${missing}\n`);
+    io.stderr.write(`Taken: ${count(taken.length, 'certificate')}. ${missing}\n`);
     return exitCodes.ok;
   });
 };

@@ -1,9 +1,10 @@
 import type { SlipwayError } from '../../base/errors.ts';
+import { andMore, count } from '../../base/words.ts';
 import type { Finding } from '../../checks/check.ts';
 import { isIPv4 } from '../../config/addresses.ts';
 import type { HostKeyQuestion } from '../../remote/target.ts';
 import type { Facts } from '../../facts/facts.ts';
-import { table, type Paint } from '../style.ts';
+import { clipped, table, type Paint } from '../style.ts';
 import { continued } from '../writer.ts';
 import type { Seen } from './survey.ts';
 
@@ -47,9 +48,7 @@ function briefly({ code, message }: SlipwayError): string {
   return message.replace(/^cannot connect to .*?\): /, '').replaceAll('\n', ' ');
 }
 
-const clipped = (text: string, width: number): string => (text.length <= width ? text : `${text.slice(0, width - 1)}…`);
-
-const sizes = (facts: Facts): string[] => [`${facts.cpus} ${facts.cpus === 1 ? 'CPU' : 'CPUs'}`, `${gigabytes(facts.memory.total)} memory`];
+const sizes = (facts: Facts): string[] => [count(facts.cpus, 'CPU'), `${gigabytes(facts.memory.total)} memory`];
 
 /** Above this a kubelet's certificate may not be valid yet on another host. */
 const SKEW = 2000;
@@ -88,7 +87,7 @@ function addressesOf({ interfaces }: Facts): string {
     .flatMap(({ name, addresses: own }) =>
       own.filter(({ address }) => isIPv4(address)).map(({ address, prefix }) => `${address}/${prefix} (${name})`),
     );
-  return addresses.length > 2 ? `${addresses.slice(0, 2).join(', ')} and ${addresses.length - 2} more` : addresses.join(', ');
+  return andMore(addresses, 2);
 }
 
 function remarksOn({ swap, firewall, clock, cluster, leftovers, selinux }: Facts): string[] {
@@ -158,6 +157,5 @@ export function findingsText(findings: readonly Finding[], paint: Paint): string
 }
 
 export function some(hosts: readonly string[]): string {
-  if (hosts.length <= 4) return hosts.join(', ');
-  return `${hosts.slice(0, 3).join(', ')} and ${hosts.length - 3} more`;
+  return hosts.length <= 4 ? hosts.join(', ') : andMore(hosts, 3);
 }

@@ -1,4 +1,5 @@
 import { SlipwayError } from '../../base/errors.ts';
+import { count } from '../../base/words.ts';
 import type { Role } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { keyOf, type HostEntry } from './hosts-input.ts';
@@ -92,7 +93,7 @@ function wishFault(hosts: readonly HostEntry[], wanted: Wish): SlipwayError | un
   }
   if (wanted === undefined || (Number.isInteger(wanted) && wanted >= 1 && wanted <= hosts.length)) return undefined;
   return invalid(
-    `${wanted} control planes cannot be made of ${hosts.length} ${hosts.length === 1 ? 'host' : 'hosts'}`,
+    `${wanted} control planes cannot be made of ${count(hosts.length, 'host')}`,
     `Say --control-planes with ${possibleCounts(hosts.length).join(', ')}.`,
   );
 }

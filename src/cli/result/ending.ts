@@ -1,3 +1,4 @@
+import { count } from '../../base/words.ts';
 import type { Finish } from '../../engine/pipeline.ts';
 import { hostsOf } from '../../engine/plan.ts';
 import type { GlobalOptions } from '../commands/options.ts';
@@ -34,6 +35,9 @@ export async function ending(
   }
   if (finish.kind === 'declined') return exitCodes.aborted;
   io.stderr.write(`${words(seconds(ms))}\n`);
-  if (pending) io.stderr.write(`The cluster file wants ${pending} more steps, which are left to slipway apply.\n`);
+  if (pending)
+    io.stderr.write(
+      `The cluster file wants ${count(pending, 'more step')}, which ${pending === 1 ? 'is' : 'are'} left to slipway apply.\n`,
+    );
   return exitCodes.ok;
 }

@@ -1,5 +1,5 @@
 import { groupBy } from '../../base/group.ts';
-import { several } from '../../base/words.ts';
+import { count, several } from '../../base/words.ts';
 import type { Diffs } from '../../engine/current.ts';
 import { expectationOf } from '../../engine/expectation.ts';
 import { hostsOf, type Plan } from '../../engine/plan.ts';
@@ -25,11 +25,11 @@ const KIND = 8;
 export function planText(plan: Plan, { paint, details, diffs = {}, next }: PlanTextOptions): string {
   if (plan.steps.length === 0) return 'Nothing to change.';
   const hosts = hostsOf(plan).length;
-  const steps = `${plan.steps.length} ${plan.steps.length === 1 ? 'step' : 'steps'}`;
+  const steps = count(plan.steps.length, 'step');
   const takes = roughly(1000 * expectationOf(plan).all);
   return [
     ...(details ? [stepLines(plan, { paint, diffs }), ''] : []),
-    paint('bold', `${steps}${hosts === 0 ? '' : ` on ${hosts} ${hosts === 1 ? 'host' : 'hosts'}`}, ${takes}:`),
+    paint('bold', `${steps}${hosts === 0 ? '' : ` on ${count(hosts, 'host')}`}, ${takes}:`),
     ...summaryOf(plan.steps).flatMap(({ kind, lines }) =>
       lines.map((line, i) => `  ${i === 0 ? paint('cyan', kind) : ''}${' '.repeat(i === 0 ? KIND - kind.length : KIND)}  ${line}`),
     ),

@@ -1,4 +1,4 @@
-import { age, list, several } from '../../base/words.ts';
+import { age, count, list, several } from '../../base/words.ts';
 import type { Comparison } from '../../verbs/drift.ts';
 import { debtText } from '../../verbs/owed.ts';
 import type { BackupStatus, ClusterState, ClusterStatus, HostStatus, Problem } from '../../verbs/status.ts';
@@ -37,7 +37,7 @@ export function statusText({ report, problem, comparison }: ClusterState, { pain
 
 function headline({ cluster, hosts, kubernetes, versions, ok }: ClusterStatus, first: Problem | undefined, paint: Paint): string {
   if (first === undefined) {
-    const many = `${hosts.length} ${hosts.length === 1 ? 'host' : 'hosts'}`;
+    const many = count(hosts.length, 'host');
     return `${paint('green', `${cluster} is well`)}: Kubernetes ${list(versions.running) || kubernetes} on ${many}.`;
   }
   const state = ok ? paint('yellow', `${cluster} works, but`) : paint('red', `${cluster} is not well:`);
