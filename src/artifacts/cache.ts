@@ -5,6 +5,7 @@ import * as z from 'zod';
 import { sha256Of } from '../base/digest.ts';
 import { codeOf, SlipwayError } from '../base/errors.ts';
 import { syncDirectory, syncFile, unlessMissing } from '../base/files.ts';
+import { DAY } from '../base/time.ts';
 import { isDiskError, sha256OfFile, writeFileDurably } from './files.ts';
 import type { Identity } from './source.ts';
 import { lockedArtefactSchema } from './schema.ts';
@@ -181,7 +182,7 @@ export async function sweep(directory: string, now: number): Promise<number> {
   let removed = 0;
   for (const name of (await unlessMissing(readdir(parent))) ?? []) {
     const { mtimeMs } = (await unlessMissing(stat(join(parent, name)))) ?? { mtimeMs: now };
-    if (now - mtimeMs < 24 * 3600 * 1000) continue;
+    if (now - mtimeMs < DAY) continue;
     await rm(join(parent, name), { recursive: true, force: true });
     removed++;
   }

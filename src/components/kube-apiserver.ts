@@ -6,6 +6,7 @@ import { clientCertificate, kubeconfig } from './kubernetes-client.ts';
 import { oomScore } from './resources.ts';
 import {
   API_PORT,
+  apiNames,
   apiServiceAddress,
   BIN,
   isControlPlane,
@@ -36,9 +37,8 @@ export const kubeApiserver: Component = {
   sharedPaths: ['/var/log/kubernetes'],
   declare({ cluster, host, facts }) {
     const address = nodeAddress(host);
-    const { endpoint, certSANs } = cluster.api;
     const isAddress = (name: string): boolean => /^[\d.]+$/.test(name);
-    const names = [...certSANs, ...(endpoint === 'node-local' ? [] : [endpoint.host])];
+    const names = apiNames(cluster);
     return {
       // etcdctl, where etcd itself is elsewhere.
       artefacts: ['kube-apiserver', 'kubectl', ...(isEtcdMember(host) ? [] : ['etcd'])],

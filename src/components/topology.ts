@@ -15,6 +15,12 @@ export const servers = once((cluster: Cluster): readonly Host[] => cluster.hosts
 /** Whether flannel keeps its leases in etcd, and so is a client of it on every node. */
 export const leasesInEtcd = (cluster: Cluster): boolean => cluster.network.flannel.store === 'etcd';
 
+/** The names and addresses that the cluster file gives the API. */
+export const apiNames = ({ api: { endpoint, certSANs } }: Cluster): string[] => [
+  ...certSANs,
+  ...(endpoint === 'node-local' ? [] : [endpoint.host]),
+];
+
 export const isControlPlane = (host: Host): boolean => host.roles.includes('control-plane');
 export const isEtcdMember = (host: Host): boolean => host.roles.includes('etcd');
 export const isServer = (host: Host): boolean => isControlPlane(host) || isEtcdMember(host);

@@ -1,5 +1,6 @@
 import { sha256Of } from '../base/digest.ts';
 import { groupBy } from '../base/group.ts';
+import { DAY } from '../base/time.ts';
 import { count, list } from '../base/words.ts';
 import { declarations, type Declared } from '../components/declare.ts';
 import type { Reference } from '../components/component.ts';
@@ -16,7 +17,6 @@ import { issueStep, rewrittenStep, sharedStep } from './steps/step-ids.ts';
 
 /** Days before its end at which a leaf certificate is replaced. */
 const RENEW_BEFORE_DAYS = 90;
-const DAY = 24 * 60 * 60 * 1000;
 
 /** Made once for the cluster. */
 export const DOCUMENTS = [

@@ -1,10 +1,11 @@
 import { isIP } from 'node:net';
 import type { Extension, Name } from '@peculiar/x509';
 import { SlipwayError, bug } from '../base/errors.ts';
+import { DAY } from '../base/time.ts';
 import type { Signer } from './authorities.ts';
 import { defaultValidDays } from './status.ts';
 import type { CertificateSpec } from './types.ts';
-import { day, keyIdentifier, loadX509, newKeyPair, serialNumber, signingAlgorithm, validity } from './x509.ts';
+import { keyIdentifier, loadX509, newKeyPair, serialNumber, signingAlgorithm, validity } from './x509.ts';
 
 /** A leaf certificate and its key, as they are delivered. */
 export interface IssuedPair {
@@ -91,7 +92,7 @@ function assertUsable(spec: CertificateSpec, authority: Signer): void {
     );
     if (name !== undefined) return `has a DNS name that is none: ${name}`;
     const days = spec.validDays ?? defaultValidDays;
-    if (!(days > 0) || days * day > 100 * 365 * day) return `is valid for ${days} days`;
+    if (!(days > 0) || days * DAY > 100 * 365 * DAY) return `is valid for ${days} days`;
     return undefined;
   })();
   if (problem !== undefined) throw bug(`The certificate ${spec.name} ${problem}`);

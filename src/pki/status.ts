@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
+import { DAY } from '../base/time.ts';
 import { count } from '../base/words.ts';
 import type { AuthorityRecord, CertificateSpec, Inventory, Issued, Requested } from './types.ts';
 
@@ -9,8 +10,6 @@ export const defaultValidDays = 365;
 
 /** Days by which a leaf ends earlier, up to thirty, by `host/name`: those of several hosts never end in one minute. */
 export const endsEarlier = (key: string): number => (30 * createHash('sha256').update(key).digest().readUInt32BE()) / 2 ** 32;
-
-const day = 24 * 60 * 60 * 1000;
 
 export interface CertificateQuestion {
   spec: CertificateSpec;
@@ -114,10 +113,10 @@ function nearItsEnd(
   // Another certificate would end at the same moment, with its authority: that one must be replaced first.
   if (left > 0 && issued.notAfter >= authority.notAfter) return 'current';
   // A short-lived certificate would otherwise be due from its first moment.
-  const due = Math.min(renewBeforeDays, (spec.validDays ?? defaultValidDays) / 3) * day;
+  const due = Math.min(renewBeforeDays, (spec.validDays ?? defaultValidDays) / 3) * DAY;
   if (left > due) return 'current';
   if (left <= 0) return { issue: `expired on ${new Date(issued.notAfter).toISOString().slice(0, 10)}` };
-  return { issue: `expires in ${days(left / day)}` };
+  return { issue: `expires in ${days(left / DAY)}` };
 }
 
 function days(left: number): string {

@@ -1,5 +1,6 @@
 import { createHash, createPrivateKey, generateKeyPair, randomBytes, webcrypto, type KeyObject } from 'node:crypto';
 import { promisify } from 'node:util';
+import { DAY } from '../base/time.ts';
 
 /** The library costs 60 ms to load, which `--help` and `validate` need not pay; it throws unless reflect-metadata came first (PeculiarVentures/x509#57). */
 export function loadX509(): Promise<typeof import('@peculiar/x509')> {
@@ -23,8 +24,6 @@ export function algorithmOf({
   if (type === 'ec' && namedCurve) return { name: 'ECDSA', namedCurve };
   return type === 'rsa' && details!.modulusLength! >= 2048 ? { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256' } : undefined;
 }
-
-export const day = 24 * 60 * 60 * 1000;
 
 /** A host whose clock is a little behind must accept what was just issued. */
 const clockTolerance = 5 * 60 * 1000;
@@ -60,5 +59,5 @@ export function serialNumber(): string {
 /** `now` and the result's times in milliseconds since 1970; certificates count in seconds, so the end is rounded up, never short of what was asked. */
 export function validity(now: number, days: number): { notBefore: Date; notAfter: Date } {
   const seconds = (milliseconds: number): Date => new Date(Math.ceil(milliseconds / 1000) * 1000);
-  return { notBefore: seconds(now - clockTolerance), notAfter: seconds(now + days * day) };
+  return { notBefore: seconds(now - clockTolerance), notAfter: seconds(now + days * DAY) };
 }

@@ -1,4 +1,5 @@
 import { SlipwayError } from '../base/errors.ts';
+import { DAY } from '../base/time.ts';
 import { list } from '../base/words.ts';
 import { asFarAsKnown } from '../components/declare.ts';
 import { OPERATOR } from '../engine/step.ts';
@@ -8,8 +9,6 @@ import { signsElsewhere } from '../pki/rotation.ts';
 import type { AuthorityRecord } from '../pki/types.ts';
 import { certificatesProbe, heldIn } from '../view/certificates.ts';
 import type { OpenCluster } from './open/cluster.ts';
-
-const DAY = 24 * 60 * 60 * 1000;
 
 export interface CertificateStatus {
   /** `operator`: what only the state directory knows, authorities and what was issued to people. */

@@ -1,6 +1,7 @@
 import { supportEnds } from '../artifacts/catalogue.ts';
 import type { SlipwayError } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
+import { DAY } from '../base/time.ts';
 import { count } from '../base/words.ts';
 import { certificates, firstEnds, SOON } from '../checks/verify/certificates.ts';
 import { NO_QUORUM } from '../checks/verify/etcd.ts';
@@ -221,8 +222,6 @@ function unknownIn(answers: readonly Answer[]): Problem[] {
     .filter(({ ok }) => ok === 'untried')
     .map(({ id, message }) => ({ severity: 'error', hosts: [], what: `the check ${id} was ${message}`, next: 'slipway verify' }));
 }
-
-const DAY = 86_400_000;
 
 /** What was read, without what is wrong with it. */
 type Known = Omit<ClusterStatus, 'ok' | 'problems'>;

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { SlipwayError } from '../base/errors.ts';
 import { list } from '../base/words.ts';
-import { ETCDCTL, HAS_SERVED } from '../components/etcd.ts';
+import { DATA, ETCDCTL, HAS_SERVED } from '../components/etcd.ts';
 import { controlPlanes, nodeAddress } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { readAnswer } from './answer.ts';
@@ -18,10 +18,10 @@ export interface Member {
 }
 
 /** Which restore from a backup a member has its data from; a second line, `end`, when that restore came to its end. */
-export const RESTORED_FROM = '/var/lib/etcd/restored-from';
+export const RESTORED_FROM = `${DATA}/restored-from`;
 
 /** Where a restore puts the snapshot that it sends to a member. */
-export const SENT = '/var/lib/etcd/restore.db';
+export const SENT = `${DATA}/restore.db`;
 
 /**
  * Prints `data` on a host that has etcd's data, `gone` where there were some, `size BYTES` of them, and on a control plane all members, when etcd answers;
@@ -30,12 +30,12 @@ export const SENT = '/var/lib/etcd/restore.db';
  */
 export const MEMBERS_PROBE = {
   name: 'members',
-  script: `if [ -d /var/lib/etcd/member ] || [ -d /var/lib/etcd/restored/member ]; then echo data; elif [ -e ${HAS_SERVED} ]; then echo gone; fi
-stat -c 'size %s' /var/lib/etcd/member/snap/db 2>/dev/null
+  script: `if [ -d ${DATA}/member ] || [ -d ${DATA}/restored/member ]; then echo data; elif [ -e ${HAS_SERVED} ]; then echo gone; fi
+stat -c 'size %s' ${DATA}/member/snap/db 2>/dev/null
 sed 's/^/restored /' ${RESTORED_FROM} 2>/dev/null
-ls /var/lib/etcd 2>/dev/null | sed -n 's/^before-restore-/kept &/p'
-for s_p in ${SENT} /var/lib/etcd/restored; do [ ! -e $s_p ] || echo "begun $(du -s -B1 $s_p | cut -f 1)"; done
-[ ! -d /var/lib/etcd/member ] || timeout 3 bash -c 'exec 3<>/dev/tcp/127.0.0.1/2381 && printf "GET /health HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3' 2>/dev/null | grep -o NOSPACE
+ls ${DATA} 2>/dev/null | sed -n 's/^before-restore-/kept &/p'
+for s_p in ${SENT} ${DATA}/restored; do [ ! -e $s_p ] || echo "begun $(du -s -B1 $s_p | cut -f 1)"; done
+[ ! -d ${DATA}/member ] || timeout 3 bash -c 'exec 3<>/dev/tcp/127.0.0.1/2381 && printf "GET /health HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3' 2>/dev/null | grep -o NOSPACE
 [ ! -s /etc/kubernetes/pki/apiserver-etcd-client.key ] || timeout 8 ${ETCDCTL} --dial-timeout=2s --command-timeout=5s member list -w simple 2>/dev/null | sed 's/^/member, /'`,
 };
 

@@ -1,4 +1,5 @@
 import { containerdPlace } from '../../components/containerd.ts';
+import { DATA } from '../../components/etcd.ts';
 import { OPT, VAR } from '../../engine/state.ts';
 import { finding, isOurs, perHost, type PreflightCheck } from './preflight.ts';
 
@@ -8,7 +9,7 @@ export const directories: PreflightCheck = {
   title: 'Directories are where daemons look for them',
   run: (context) =>
     perHost(context, ({ name, roles }, facts) => {
-      const used = [OPT, VAR, '/var/lib/kubelet', containerdPlace(facts).root, ...(roles.includes('etcd') ? ['/var/lib/etcd'] : [])];
+      const used = [OPT, VAR, '/var/lib/kubelet', containerdPlace(facts).root, ...(roles.includes('etcd') ? [DATA] : [])];
       return (facts.moved ?? [])
         .filter(({ path }) => used.includes(path))
         .map(({ path, to }) =>

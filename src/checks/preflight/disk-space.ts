@@ -1,4 +1,5 @@
 import { containerdPlace } from '../../components/containerd.ts';
+import { DATA } from '../../components/etcd.ts';
 import { OPT } from '../../engine/state.ts';
 import type { Facts } from '../../facts/facts.ts';
 import type { Host } from '../../config/cluster.ts';
@@ -12,7 +13,7 @@ type Disk = Facts['disks'][number];
 const needs: readonly { path: string; least: number; better: number; onlyFor?: (host: Host) => boolean }[] = [
   { path: '/opt', least: 1.5 * GiB, better: 3 * GiB },
   { path: '/var/lib', least: 0.5 * GiB, better: 2 * GiB },
-  { path: '/var/lib/etcd', least: 0.5 * GiB, better: 8 * GiB, onlyFor: ({ roles }) => roles.includes('etcd') },
+  { path: DATA, least: 0.5 * GiB, better: 8 * GiB, onlyFor: ({ roles }) => roles.includes('etcd') },
   { path: '/var/lib/containerd', least: 1 * GiB, better: 10 * GiB },
   { path: '/var/lib/kubelet', least: 0.5 * GiB, better: 2 * GiB },
 ];
@@ -52,7 +53,7 @@ function usable(host: string, disks: readonly (Disk | undefined)[]): PreflightFi
   const present = disks.filter((disk) => disk !== undefined);
   const readOnly = present.filter((disk) => disk.readOnly).map(({ path }) => path);
   // Besides ours: scripts of packages, containers, and what pods have in their volumes.
-  const barren = present.filter(({ noexec, path }) => noexec && path !== '/var/lib/etcd').map(({ path }) => path);
+  const barren = present.filter(({ noexec, path }) => noexec && path !== DATA).map(({ path }) => path);
   const overlay = present.find(({ path, type }) => path.endsWith('containerd') && (type === 'overlay' || type === 'aufs'));
   return [
     ...(readOnly.length === 0

@@ -1,8 +1,9 @@
+import { DAY } from '../../base/time.ts';
 import { age } from '../../base/words.ts';
 import { finding, type UpgradeCheck } from './rehearsal.ts';
 
 /** What they sign is to last that long. */
-const YEAR = 365 * 24 * 60 * 60 * 1000;
+const YEAR = 365 * DAY;
 
 /** An upgrade renews what daemons show each other, and cannot renew who signs it. */
 export const authorities: UpgradeCheck = {

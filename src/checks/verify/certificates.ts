@@ -1,4 +1,5 @@
 import { groupBy } from '../../base/group.ts';
+import { DAY } from '../../base/time.ts';
 import { count } from '../../base/words.ts';
 import type { Host } from '../../config/cluster.ts';
 import { signsElsewhere } from '../../pki/rotation.ts';
@@ -19,7 +20,6 @@ import {
 
 /** Days left under which somebody should know. */
 export const SOON = 30;
-const DAY = 24 * 60 * 60 * 1000;
 
 interface Ending {
   name: string;

@@ -1,6 +1,7 @@
 import { readBackup, type Backup } from '../../backup/archive.ts';
 import { wantsPassphrase } from '../../backup/encryption.ts';
 import { SlipwayError } from '../../base/errors.ts';
+import { DATA } from '../../components/etcd.ts';
 import { isEtcdMember } from '../../components/topology.ts';
 import {
   bringBackFiles,
@@ -78,7 +79,7 @@ async function fromSnapshot(session: CommandSession, { snapshot, call }: { snaps
       ...(session.cluster.addons.manifests.length > 0
         ? ['So is what spec.addons.manifests names: slipway apply brings it up to date, and deletes what has left these files since.']
         : []),
-      'Data that etcd had there before are kept, in /var/lib/etcd/before-restore-*: slipway restore --discard deletes them.',
+      `Data that etcd had there before are kept, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
     ]),
   );
 }
@@ -97,7 +98,7 @@ async function fromMember(from: { member: string; othersAreGone: boolean }, call
         ...lost.map((host) => `  slipway remove ${host.name} --dead`),
         '  slipway verify',
         'Keep the lost ones from starting again as they are: together they could go on as a second cluster, with the old data.',
-        'Then join new members. The data as they were stay on the host, in /var/lib/etcd/before-restore-*: slipway restore --discard deletes them.',
+        `Then join new members. The data as they were stay on the host, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
       ]),
     );
   });

@@ -3,7 +3,7 @@ import { SlipwayError, SlipwayErrors } from '../../base/errors.ts';
 import { several } from '../../base/words.ts';
 import { DATA } from '../../components/etcd.ts';
 import { etcdStore } from '../../components/flanneld.ts';
-import { controlPlanes, isControlPlane, isEtcdMember, isNode, isServer, leasesInEtcd } from '../../components/topology.ts';
+import { apiNames, controlPlanes, isControlPlane, isEtcdMember, isNode, isServer, leasesInEtcd } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
@@ -248,10 +248,10 @@ function movedMembers(context: Context): SlipwayError[] {
  * until then. Only control planes are believed: the way out puts that name into a certificate.
  */
 function endpointChanges(context: Context): SlipwayError[] {
-  const { endpoint, certSANs } = context.cluster.api;
   const planes = controlPlanes(context.cluster);
   const certified = [
-    ...['127.0.0.1', ...certSANs, ...(endpoint === 'node-local' ? [] : [endpoint.host])],
+    '127.0.0.1',
+    ...apiNames(context.cluster),
     ...planes.flatMap(({ name, address, privateAddress }) => [name, address, privateAddress]),
   ];
   const used = new Set(planes.flatMap(({ name }) => runningOn(context, name).endpoint ?? []));

@@ -1,6 +1,6 @@
 import { SlipwayError, SlipwayErrors } from '../../base/errors.ts';
 import { groupBy } from '../../base/group.ts';
-import { isControlPlane } from '../../components/topology.ts';
+import { apiNames, isControlPlane } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { reservedAddressComplaint, reservedNameComplaint } from '../../config/reserved.ts';
 import { oncePerContext, plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
@@ -128,6 +128,6 @@ function addressComplaint(context: Context, host: Host): string | undefined {
 }
 
 /** Whether clients reach the API by it, and the host is none of those that serve it. */
-function isOfTheApi({ api: { endpoint, certSANs } }: Cluster, host: Host, nameOrAddress: string): boolean {
-  return !isControlPlane(host) && [...certSANs, ...(endpoint === 'node-local' ? [] : [endpoint.host])].includes(nameOrAddress);
+function isOfTheApi(cluster: Cluster, host: Host, nameOrAddress: string): boolean {
+  return !isControlPlane(host) && apiNames(cluster).includes(nameOrAddress);
 }
