@@ -97,26 +97,29 @@ export async function examine(directory: string, inventory: Inventory, cipher?: 
 export const filesOf = (inventory: Inventory): { name: string; digest: string }[] => [
   ...Object.entries(inventory.authorities).flatMap(([name, record]) =>
     withOther(record).flatMap(({ generation, certificateSha256, keySha256, bridgeSha256 }) => [
-      { name: `authorities/${name}.${generation}.crt`, digest: certificateSha256 },
-      ...(keySha256 === undefined ? [] : [{ name: `authorities/${name}.${generation}.key`, digest: keySha256 }]),
-      ...(bridgeSha256 === undefined ? [] : [{ name: `authorities/${name}.${generation}.bridge.crt`, digest: bridgeSha256 }]),
+      { name: authorityFile(name, generation, 'crt'), digest: certificateSha256 },
+      ...(keySha256 === undefined ? [] : [{ name: authorityFile(name, generation, 'key'), digest: keySha256 }]),
+      ...(bridgeSha256 === undefined ? [] : [{ name: authorityFile(name, generation, 'bridge.crt'), digest: bridgeSha256 }]),
     ]),
   ),
   ...Object.entries(inventory.secrets).flatMap(([name, record]) =>
-    withOther(record).map(({ generation, sha256: digest }) => ({ name: `secrets/${name}.${generation}`, digest })),
+    withOther(record).map(({ generation, sha256: digest }) => ({ name: secretFile(name, generation), digest })),
   ),
-  ...Object.entries(inventory.requests ?? {}).flatMap(([key, { generation, requestSha256, keySha256, certificateSha256 }]) => {
-    const name = requestFile(key, generation);
-    return [
-      { name: `${name}.csr`, digest: requestSha256 },
-      { name: `${name}.key`, digest: keySha256 },
-      ...(certificateSha256 === undefined ? [] : [{ name: `${name}.crt`, digest: certificateSha256 }]),
-    ];
-  }),
+  ...Object.entries(inventory.requests ?? {}).flatMap(([key, { generation, requestSha256, keySha256, certificateSha256 }]) => [
+    { name: requestFile(key, generation, 'csr'), digest: requestSha256 },
+    { name: requestFile(key, generation, 'key'), digest: keySha256 },
+    ...(certificateSha256 === undefined ? [] : [{ name: requestFile(key, generation, 'crt'), digest: certificateSha256 }]),
+  ]),
 ];
 
-/** Without what tells its files apart. People can have names that no file could have. */
-export const requestFile = (key: string, generation: number): string => `requests/${sha256Of(key).slice(0, 16)}.${generation}`;
+export const authorityFile = (name: string, generation: number, part: 'crt' | 'key' | 'bridge.crt'): string =>
+  `authorities/${name}.${generation}.${part}`;
+
+export const secretFile = (name: string, generation: number): string => `secrets/${name}.${generation}`;
+
+/** People can have names that no file could have. */
+export const requestFile = (key: string, generation: number, part: 'csr' | 'key' | 'crt'): string =>
+  `requests/${sha256Of(key).slice(0, 16)}.${generation}.${part}`;
 
 const withOther = <T>(record: Rotating<T>): T[] => (record.other === undefined ? [record] : [record, record.other]);
 

@@ -15,6 +15,7 @@ import { answersIn, requestCertificate } from './requests.ts';
 import { accepted, advanced, isInUse, isSecret, nextSigner, nextStage, signsElsewhere, type Rotatable } from './rotation.ts';
 import { answerTo, endsEarlier, specDigest, specFields, unsigned } from './status.ts';
 import {
+  authorityFile,
   changedMeanwhile,
   examine,
   filesOf,
@@ -27,6 +28,7 @@ import {
   removeStateFile,
   requestFile,
   sealFiles,
+  secretFile,
   unsealFiles,
   unwritable,
   writeStateFile,
@@ -141,11 +143,12 @@ export function stateDirectory(clusterFile: string, cluster: string): string {
 export async function openState(directory: string, options: StateOptions): Promise<State> {
   const now = options.now ?? Date.now;
   let { cipher } = options;
+  const at = (name: string): string => join(directory, name);
   const path = {
-    inventory: join(directory, 'inventory.json'),
-    authorities: join(directory, 'authorities'),
-    secrets: join(directory, 'secrets'),
-    requests: join(directory, 'requests'),
+    inventory: at(INVENTORY),
+    authorities: at('authorities'),
+    secrets: at('secrets'),
+    requests: at('requests'),
   };
   const fresh = new Map<string, IssuedPair>();
   const signers = new Map<Authority, Promise<Signer>>();
@@ -168,7 +171,7 @@ export async function openState(directory: string, options: StateOptions): Promi
 
   async function takeLock(): Promise<{ changed: boolean; release: () => Promise<void> }> {
     await makePrivateDirectory(directory);
-    const release = await lockDirectory(join(directory, 'lock'));
+    const release = await lockDirectory(at('lock'));
     try {
       if (((await readKeyFile(directory)) === undefined) !== (cipher === undefined)) throw changedMeanwhile(directory);
       const current = await readInventory(directory);
@@ -196,8 +199,8 @@ export async function openState(directory: string, options: StateOptions): Promi
   async function takeOver(files: ReadonlyMap<string, Buffer>): Promise<void> {
     await locked();
     for (const [name, bytes] of [...files].toSorted(([a], [b]) => Number(a === INVENTORY) - Number(b === INVENTORY))) {
-      await makePrivateDirectory(dirname(join(directory, name)));
-      await write(join(directory, name), bytes);
+      await makePrivateDirectory(dirname(at(name)));
+      await write(at(name), bytes);
     }
   }
 
@@ -205,7 +208,7 @@ export async function openState(directory: string, options: StateOptions): Promi
   async function prepare(): Promise<void> {
     if (text === undefined) {
       // A cluster file belongs into version control and its keys do not.
-      await writePrivateFile(join(directory, '.gitignore'), '*\n');
+      await writePrivateFile(at('.gitignore'), '*\n');
       await writeInventory();
     }
     await tryReplacing(path.inventory);
@@ -284,7 +287,7 @@ export async function openState(directory: string, options: StateOptions): Promi
   async function secretBytes(name: string): Promise<Buffer> {
     const known = inventory.secrets[name];
     if (known === undefined) throw bug(`The secret ${name} was read before it was made`);
-    return readChecked(join(path.secrets, `${name}.${known.generation}`), known.sha256, cipher);
+    return readChecked(at(secretFile(name, known.generation)), known.sha256, cipher);
   }
 
   function recordOf(name: Authority): Rotating<AuthorityRecord> {
@@ -293,20 +296,20 @@ export async function openState(directory: string, options: StateOptions): Promi
     return known;
   }
 
-  async function authorityFile(name: Authority, part: 'crt' | 'key', record: AuthorityRecord = recordOf(name)): Promise<string> {
+  async function authorityText(name: Authority, part: 'crt' | 'key', record: AuthorityRecord = recordOf(name)): Promise<string> {
     const digest = part === 'crt' ? record.certificateSha256 : record.keySha256;
     if (digest === undefined) throw bug(`The key of the ${name} authority is kept elsewhere`);
-    return (await readChecked(join(path.authorities, `${name}.${record.generation}.${part}`), digest, cipher)).toString();
+    return (await readChecked(at(authorityFile(name, record.generation, part)), digest, cipher)).toString();
   }
 
   async function bridgeOf(name: Authority): Promise<string | undefined> {
     const { generation, bridgeSha256 } = recordOf(name);
     if (bridgeSha256 === undefined) return undefined;
-    return (await readChecked(join(path.authorities, `${name}.${generation}.bridge.crt`), bridgeSha256, cipher)).toString();
+    return (await readChecked(at(authorityFile(name, generation, 'bridge.crt')), bridgeSha256, cipher)).toString();
   }
 
   async function acceptedCertificates(name: Authority): Promise<string> {
-    return (await Promise.all(accepted(recordOf(name)).map((record) => authorityFile(name, 'crt', record)))).join('');
+    return (await Promise.all(accepted(recordOf(name)).map((record) => authorityText(name, 'crt', record)))).join('');
   }
 
   async function newAuthority(name: Authority, generation: number, before?: Signer): Promise<AuthorityRecord> {
@@ -314,10 +317,9 @@ export async function openState(directory: string, options: StateOptions): Promi
     const { certificatePem, keyPem, bridgePem, notAfter } = given
       ? await adoptAuthority(given, { now: now(), before })
       : await createAuthority(name, { cluster: options.cluster, now: now(), generation, ...(before && { before }) });
-    const file = join(path.authorities, `${name}.${generation}`);
-    if (keyPem !== undefined) await write(`${file}.key`, keyPem);
-    if (bridgePem !== undefined) await write(`${file}.bridge.crt`, bridgePem);
-    await write(`${file}.crt`, certificatePem);
+    if (keyPem !== undefined) await write(at(authorityFile(name, generation, 'key')), keyPem);
+    if (bridgePem !== undefined) await write(at(authorityFile(name, generation, 'bridge.crt')), bridgePem);
+    await write(at(authorityFile(name, generation, 'crt')), certificatePem);
     return {
       generation,
       certificateSha256: sha256Of(certificatePem),
@@ -336,7 +338,7 @@ export async function openState(directory: string, options: StateOptions): Promi
   }
 
   async function requestText(key: string, { generation, requestSha256 }: Requested): Promise<string> {
-    return (await readChecked(join(directory, `${requestFile(key, generation)}.csr`), requestSha256, cipher)).toString();
+    return (await readChecked(at(requestFile(key, generation, 'csr')), requestSha256, cipher)).toString();
   }
 
   async function newRequest(key: string, spec: CertificateSpec): Promise<string> {
@@ -348,9 +350,8 @@ export async function openState(directory: string, options: StateOptions): Promi
     await makePrivateDirectory(path.requests);
     const { requestPem, keyPem } = await requestCertificate(spec);
     const generation = (known?.generation ?? 0) + 1;
-    const file = join(directory, requestFile(key, generation));
-    await write(`${file}.key`, keyPem);
-    await write(`${file}.csr`, requestPem);
+    await write(at(requestFile(key, generation, 'key')), keyPem);
+    await write(at(requestFile(key, generation, 'csr')), requestPem);
     const { authority } = spec;
     const request = { generation, authority, spec: digest, requestSha256: sha256Of(requestPem), keySha256: sha256Of(keyPem) };
     await replace({ ...inventory, requests: { ...inventory.requests, [key]: request } });
@@ -367,14 +368,14 @@ export async function openState(directory: string, options: StateOptions): Promi
 
   async function removeUnnamed(before: Inventory): Promise<void> {
     const kept = new Set(filesOf(inventory).map(({ name }) => name));
-    for (const { name } of filesOf(before)) if (!kept.has(name)) await removeStateFile(join(directory, name));
+    for (const { name } of filesOf(before)) if (!kept.has(name)) await removeStateFile(at(name));
   }
 
   async function takeSigned(files: ReadonlyMap<string, string>): Promise<string[]> {
     const requests = Object.entries(inventory.requests ?? {});
     const asked = requests.map(async ([key, request]) => {
       const signer = nextSigner(inventory, request.authority)!;
-      return { key, requestPem: await requestText(key, request), signerPem: await authorityFile(request.authority, 'crt', signer) };
+      return { key, requestPem: await requestText(key, request), signerPem: await authorityText(request.authority, 'crt', signer) };
     });
     const answers = await answersIn(files, { asked: await Promise.all(asked), now: now() });
     await ready();
@@ -382,7 +383,7 @@ export async function openState(directory: string, options: StateOptions): Promi
     for (const [key, certificate] of answers) {
       const request = inventory.requests![key]!;
       const text = `${certificate.toString().trimEnd()}\n`;
-      await write(join(directory, `${requestFile(key, request.generation)}.crt`), text);
+      await write(at(requestFile(key, request.generation, 'crt')), text);
       answered.set(key, { ...request, certificateSha256: sha256Of(text), notAfter: Date.parse(certificate.validTo) });
     }
     await replace({ ...inventory, requests: { ...inventory.requests, ...Object.fromEntries(answered) } });
@@ -392,15 +393,14 @@ export async function openState(directory: string, options: StateOptions): Promi
   async function signedElsewhere(key: string, spec: CertificateSpec): Promise<IssuedPair> {
     const answer = answerTo(inventory, { key, spec, signer: recordOf(spec.authority), now: now() });
     if (answer === undefined) throw unsigned([key]);
-    const file = join(directory, requestFile(key, answer.generation));
-    const certificate = await readChecked(`${file}.crt`, answer.certificateSha256);
-    const keyPem = (await readChecked(`${file}.key`, answer.keySha256, cipher)).toString();
+    const certificate = await readChecked(at(requestFile(key, answer.generation, 'crt')), answer.certificateSha256);
+    const keyPem = (await readChecked(at(requestFile(key, answer.generation, 'key')), answer.keySha256, cipher)).toString();
     return { certificatePem: `${certificate.toString()}${(await bridgeOf(spec.authority)) ?? ''}`, keyPem, notAfter: answer.notAfter };
   }
 
   async function newSecret(name: string, generation: number, make: () => Made): Promise<SecretRecord> {
     const bytes = Buffer.from(await make());
-    await write(join(path.secrets, `${name}.${generation}`), bytes);
+    await write(at(secretFile(name, generation)), bytes);
     return { generation, sha256: sha256Of(bytes) };
   }
 
@@ -443,8 +443,8 @@ export async function openState(directory: string, options: StateOptions): Promi
     const loading = (async () =>
       signer({
         name,
-        certificatePem: await authorityFile(name, 'crt'),
-        keyPem: await authorityFile(name, 'key'),
+        certificatePem: await authorityText(name, 'crt'),
+        keyPem: await authorityText(name, 'key'),
         bridgePem: await bridgeOf(name),
       }))();
     signers.set(name, loading);
@@ -549,13 +549,13 @@ export async function openState(directory: string, options: StateOptions): Promi
       return Promise.all(
         [known, ...others].map(async ({ generation, sha256: digest }) => ({
           generation,
-          bytes: await readChecked(join(path.secrets, `${name}.${generation}`), digest, cipher),
+          bytes: await readChecked(at(secretFile(name, generation)), digest, cipher),
         })),
       );
     },
     authorityCertificate: acceptedCertificates,
-    signingCertificate: (name) => authorityFile(name, 'crt'),
-    authorityKey: (name) => authorityFile(name, 'key'),
+    signingCertificate: (name) => authorityText(name, 'crt'),
+    authorityKey: (name) => authorityText(name, 'key'),
     files: () => readStateFiles(directory, { cluster: options.cluster, cipher }),
     takeOver,
     putBack: (files) =>
@@ -569,7 +569,7 @@ export async function openState(directory: string, options: StateOptions): Promi
       }),
     encrypt: async (keyFile, by) => {
       await ready();
-      await write(join(directory, KEY_FILE), keyFile);
+      await write(at(KEY_FILE), keyFile);
       cipher = by;
       await sealFiles(directory, { inventory, cipher });
     },
