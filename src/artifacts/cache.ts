@@ -171,7 +171,7 @@ export async function remember(path: string): Promise<void> {
   await rememberRead(path, recordPath(path));
 }
 
-export async function removeFile(path: string): Promise<void> {
+async function removeFile(path: string): Promise<void> {
   await rm(path, { force: true });
   await rm(recordPath(path), { force: true });
 }

@@ -75,7 +75,6 @@ const binaries = {
   crictl: ['crictl'],
 } as const satisfies Record<Exclude<ArtefactName, `image-${string}`>, readonly string[]>;
 
-export type BinaryArtefactName = keyof typeof binaries;
 export type ImageArtefactName = Extract<ArtefactName, `image-${string}`>;
 
 /** Throws ARTIFACT_VERSION_UNKNOWN (usage) for a Kubernetes version that the catalogue does not know; `where` is where it was read. */

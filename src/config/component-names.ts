@@ -9,5 +9,3 @@ export const COMPONENT_NAMES = [
   'kube-proxy',
   'flanneld',
 ] as const;
-
-export type ComponentName = (typeof COMPONENT_NAMES)[number];

@@ -35,7 +35,7 @@ export function fileShape(): JsonSchema {
 }
 
 /** The shapes that can stand at a path: several where the schema allows alternatives, none where nothing can stand. */
-export function shapesAt(path: Path): readonly JsonSchema[] {
+function shapesAt(path: Path): readonly JsonSchema[] {
   return path.reduce<readonly JsonSchema[]>((shapes, part) => shapes.flatMap((shape) => inside(shape, part)), [fileShape()]);
 }
 

@@ -99,7 +99,7 @@ export async function isOn(lab: LabRecord, host: LabHostRecord): Promise<boolean
 }
 
 /** The process of this machine that is the host's init; undefined when the host is off. */
-export async function initOf(lab: LabRecord, host: LabHostRecord): Promise<number | undefined> {
+async function initOf(lab: LabRecord, host: LabHostRecord): Promise<number | undefined> {
   const groups = await cgroups();
   for (const pid of await processesIn(groups, groupOf(groups, lab.name, host.name))) {
     const status = await readFile(`/proc/${String(pid)}/status`, 'utf8').catch(() => '');

@@ -88,7 +88,7 @@ export interface FlannelView {
   peers: readonly string[];
 }
 
-export function parseFlannel(output: string): FlannelView {
+function parseFlannel(output: string): FlannelView {
   const [env = '', routes = '', device = '', fdb = ''] = output.split(/^@(?:routes|device|fdb)$/m);
   const gateway = /^FLANNEL_SUBNET=(\S+)$/m.exec(env)?.[1] ?? '';
   return {

@@ -13,7 +13,7 @@ export interface Place {
 const VIRTUAL = /^(lo|docker|br-|veth|virbr|cni|flannel|cali|cilium|kube|tunl|vxlan|podman|lxc|lxd)/;
 
 /** The IPv4 networks that a host is in, other than virtual ones. */
-export function networksOf(facts: Facts): { cidr: string; place: Place }[] {
+function networksOf(facts: Facts): { cidr: string; place: Place }[] {
   return facts.interfaces
     .filter(({ name, up }) => up && !VIRTUAL.test(name))
     .flatMap(({ name, addresses }) =>
@@ -44,22 +44,22 @@ export function sharedNetworks(all: readonly Facts[]): SharedNetwork[] {
 }
 
 /** The address of a host in a network that a person named. */
-export function placeIn(facts: Facts, cidr: string): Place | undefined {
+function placeIn(facts: Facts, cidr: string): Place | undefined {
   return networksOf(facts).find(({ place }) => contains(cidr, place.address))?.place;
 }
 
 /** Whether the host has the address on one of its interfaces; names count as present. */
-export function hasAddress(facts: Facts, address: string): boolean {
+function hasAddress(facts: Facts, address: string): boolean {
   return !isIPv4(address) || facts.interfaces.some(({ addresses }) => addresses.some((one) => one.address === address));
 }
 
 /** Whether packets to the address may cross the internet. */
-export function isPublic(address: string): boolean {
+function isPublic(address: string): boolean {
   return isIPv4(address) && !['private', 'carrierGradeNat', 'loopback', 'linkLocal'].includes(rangeOf(address));
 }
 
 /** The address that the host itself would use. */
-export function ownPlace(facts: Facts): Place | undefined {
+function ownPlace(facts: Facts): Place | undefined {
   const way = facts.routes.find(({ destination }) => destination === 'default');
   const places = networksOf(facts).map(({ place }) => place);
   return places.find(({ address }) => address === way?.source) ?? places.find((place) => place.interface === way?.device) ?? places[0];

@@ -52,7 +52,7 @@ function isWorthALine(kind: string): boolean {
   return ['unit', 'package', 'script', 'wait', 'local', 'user'].includes(kind);
 }
 
-export const stageTitles = {
+const stageTitles = {
   gather: 'reading the hosts',
   check: 'checking',
   plan: 'planning',

@@ -11,7 +11,7 @@ export interface Strays {
   members: readonly string[];
 }
 
-export function straysOf(context: Context): Strays {
+function straysOf(context: Context): Strays {
   const { cluster, facts } = context;
   // A host without a name in the file is known by it only once it was read.
   if (cluster.hosts.some(({ name, named }) => !named && facts[name] === undefined)) return { nodes: [], members: [] };

@@ -80,7 +80,7 @@ export function bundleOf(cluster: Pick<Cluster, 'artifacts'>, { clusterFile, env
 }
 
 /** A CI job without a way to the release sites says so once, for all its cluster files. */
-export function sourceConfig({ artifacts }: Pick<Cluster, 'artifacts'>, env: Environment): Cluster['artifacts'] {
+function sourceConfig({ artifacts }: Pick<Cluster, 'artifacts'>, env: Environment): Cluster['artifacts'] {
   const wanted = env['SLIPWAY_ARTIFACTS_SOURCE'];
   if (wanted === undefined || wanted === '' || artifacts.source !== 'auto') return artifacts;
   if (wanted === 'go' || wanted === 'release' || wanted === 'auto') return { ...artifacts, source: wanted };
