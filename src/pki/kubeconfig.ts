@@ -1,5 +1,6 @@
 import { Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml';
 import { bug, SlipwayError } from '../base/errors.ts';
+import { sh } from '../base/quote.ts';
 
 export interface KubeconfigServer {
   name: string;
@@ -48,7 +49,8 @@ const LISTS = ['clusters', 'users', 'contexts'] as const;
 
 /**
  * The text of a kubeconfig that has another one added to it: entries of the same name are replaced, all others stay as they are, comments too; the context
- * of what is added becomes the current one. Throws KUBECONFIG_INVALID (usage) for a text that is none; `file` is for the message.
+ * of what is added becomes the current one. Throws KUBECONFIG_INVALID (usage) for a text that is none, and KUBECONFIG_NAME_TAKEN (refused); `file` is for
+ * the message.
  */
 export function mergeKubeconfig(text: string, addition: string, file: string): string {
   const document = parseDocument(text);
@@ -56,6 +58,8 @@ export function mergeKubeconfig(text: string, addition: string, file: string): s
   const added = parseDocument<YAMLMap>(addition);
   const lists = LISTS.map((key) => (isMap(document.contents) ? (document.get(key) ?? document.createNode([])) : undefined));
   if (document.errors.length > 0 || !lists.every(isListOfEntries)) throw notKubeconfig(file, document.errors[0]);
+  const before = entriesOf(document, file);
+  refuseTakenNames(before, entriesOf(added, file), file);
   LISTS.forEach((key, i) => {
     const list = lists[i] as YAMLSeq<YAMLMap>;
     const entries = (added.get(key) as YAMLSeq<YAMLMap>).items;
@@ -67,6 +71,58 @@ export function mergeKubeconfig(text: string, addition: string, file: string): s
   });
   document.set('current-context', added.get('current-context'));
   return document.toString({ lineWidth: 0 });
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Of each list, what its entries say, by their names. */
+type Entries = Record<(typeof LISTS)[number], ReadonlyMap<unknown, Fields>>;
+
+const SINGULAR = { clusters: 'cluster', users: 'user', contexts: 'context' } as const;
+
+function entriesOf(document: Document, file: string): Entries {
+  try {
+    const lists = document.toJS() as Record<string, Fields[] | null> | null;
+    const of = (key: keyof Entries): Map<unknown, Fields> =>
+      new Map((lists?.[key] ?? []).map((entry) => [entry['name'], (entry[SINGULAR[key]] ?? {}) as Fields]));
+    return { clusters: of('clusters'), users: of('users'), contexts: of('contexts') };
+  } catch (error) {
+    throw notKubeconfig(file, error);
+  }
+}
+
+/**
+ * An entry is another cluster's when all that it leads to has other servers and other authorities. One of them alone says nothing: a cluster moves, has its
+ * authority replaced, or is installed anew where it was.
+ */
+function refuseTakenNames(before: Entries, added: Entries, file: string): void {
+  const ours = new Set([...added.clusters.values()].flatMap(marksOf));
+  for (const key of LISTS) {
+    for (const name of added[key].keys()) {
+      const clusters = clustersBehind(before, key, name);
+      if (clusters.length === 0 || clusters.flatMap(marksOf).some((mark) => ours.has(mark))) continue;
+      const entry = `${SINGULAR[key]} ${String(name)}`;
+      throw new SlipwayError(`the ${entry} in ${file} belongs to another cluster, at ${String(clusters[0]!['server'])}`, {
+        code: 'KUBECONFIG_NAME_TAKEN',
+        category: 'refused',
+        where: { file },
+        hint: `write this one to a file of its own with --out FILE; or rename that entry; or, if that cluster is gone: ${sh`kubectl --kubeconfig ${file} config ${`delete-${SINGULAR[key]}`} ${String(name)}`}`,
+      });
+    }
+  }
+}
+
+function clustersBehind(entries: Entries, key: keyof Entries, name: unknown): Fields[] {
+  if (!entries[key].has(name)) return [];
+  const contexts = [...entries.contexts].filter(([own, { user }]) => (key === 'users' ? user : own) === name);
+  const names = key === 'clusters' ? [name] : contexts.map(([, { cluster }]) => cluster);
+  return names.map((each) => entries.clusters.get(each)).filter((cluster) => cluster !== undefined);
+}
+
+/** What a cluster is known by: its server, and each of its authorities, of which it has two while one is replaced. */
+function marksOf({ server, 'certificate-authority-data': data }: Fields): unknown[] {
+  const bundle = typeof data === 'string' ? Buffer.from(data, 'base64').toString() : '';
+  return [server, ...bundle.replaceAll(/\s/g, '').split('-----ENDCERTIFICATE-----')].filter(Boolean);
 }
 
 const isListOfEntries = (list: unknown): list is YAMLSeq<YAMLMap> => isSeq(list) && list.items.every(isMap);

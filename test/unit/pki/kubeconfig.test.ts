@@ -68,7 +68,7 @@ apiVersion: v1
 kind: Config
 clusters:
   - { name: home, cluster: { server: 'https://home:6443' } } # at home
-  - { name: prod, cluster: { server: 'https://old:6443' } }
+  - { name: prod, cluster: { server: 'https://old:6443', certificate-authority-data: QVVUSE9SSVRZCg== } }
 users: [{ name: me, user: { token: x } }]
 contexts: []
 current-context: home
@@ -91,5 +91,35 @@ current-context: home
     expect(mergeKubeconfig('\n', operatorKubeconfig(options), 'config')).toBe(operatorKubeconfig(options));
     for (const text of ['hello', '- a', 'clusters: 3', 'clusters: [a]', 'a: [', 'users: {}'])
       expect(() => mergeKubeconfig(text, operatorKubeconfig(options), 'config')).toThrow('config is there, and is no kubeconfig');
+  });
+});
+
+describe('a name that the file has already', () => {
+  const pem = (...bodies: string[]): string =>
+    bodies.map((body) => `-----BEGIN CERTIFICATE-----\n${body}\n-----END CERTIFICATE-----\n`).join('');
+  const at = (authority: string, ...hosts: string[]): string =>
+    operatorKubeconfig({ ...options, authority, servers: hosts.map((name) => ({ name, url: `https://${name}:6443` })) });
+
+  test.each([
+    ['cluster prod', at(pem('A'), 'a'), at(pem('B'), 'b')],
+    ['user prod-admin', at(pem('A'), 'a'), at(pem('B'), 'b', 'c')],
+    [
+      'context prod',
+      'clusters: [{ name: x, cluster: { server: "https://a:6443" } }]\ncontexts: [{ name: prod, context: { cluster: x } }]',
+      at(pem('B'), 'b'),
+    ],
+  ])('is not taken from another cluster: %s', (entry, before, addition) => {
+    expect(() => mergeKubeconfig(before, addition, 'config')).toThrow(
+      `the ${entry} in config belongs to another cluster, at https://a:6443`,
+    );
+  });
+
+  test.each([
+    ['was installed anew', at(pem('A'), 'a'), at(pem('B'), 'a')],
+    ['has moved while its authority is replaced', at(pem('A'), 'a'), at(pem('A', 'B'), 'b')],
+    ['has moved and dropped an authority', at(pem('A', 'B'), 'a'), at(pem('B'), 'b')],
+    ['has another authority, and lost a control plane', at(pem('A'), 'a', 'b', 'c'), at(pem('B'), 'b', 'c')],
+  ])('stays with a cluster that %s', (_, before, addition) => {
+    expect(parse(mergeKubeconfig(before, addition, 'config')).clusters).toEqual(expect.arrayContaining(parse(addition).clusters));
   });
 });
