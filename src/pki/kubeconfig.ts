@@ -2,6 +2,9 @@ import { Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } fro
 import { bug, SlipwayError } from '../base/errors.ts';
 import { sh } from '../base/quote.ts';
 
+/** Whose a kubeconfig is when nobody is named. */
+export const DEFAULT_USER = 'admin';
+
 export interface KubeconfigServer {
   name: string;
   url: string;
@@ -20,12 +23,13 @@ export interface KubeconfigOptions {
   authority: string;
 }
 
-/** The text of a kubeconfig with everything embedded: one context for each server, all with the same user. */
+/** The text of a kubeconfig with everything embedded: one context for each server, all with the same user; that of another user than the default is USER@NAME. */
 export function operatorKubeconfig({ cluster, servers, user, certificate, key, authority }: KubeconfigOptions): string {
   if (servers.length === 0) throw bug('A kubeconfig needs a server');
   const names = servers.map(({ name }) => (servers.length === 1 ? cluster : `${cluster}-${name}`));
   // Two clusters merged into one file must not share a user.
   const qualifiedUser = `${cluster}-${user}`;
+  const contextOf = (name: string): string => (user === DEFAULT_USER ? name : `${user}@${name}`);
   const document = new Document({
     apiVersion: 'v1',
     kind: 'Config',
@@ -38,8 +42,8 @@ export function operatorKubeconfig({ cluster, servers, user, certificate, key, a
       },
     })),
     users: [{ name: qualifiedUser, user: { 'client-certificate-data': base64(certificate), 'client-key-data': base64(key) } }],
-    contexts: names.map((name) => ({ name, context: { cluster: name, user: qualifiedUser } })),
-    'current-context': names[0],
+    contexts: names.map((name) => ({ name: contextOf(name), context: { cluster: name, user: qualifiedUser } })),
+    'current-context': contextOf(names[0]!),
     preferences: {},
   });
   return document.toString({ lineWidth: 0 });
@@ -47,10 +51,13 @@ export function operatorKubeconfig({ cluster, servers, user, certificate, key, a
 
 const LISTS = ['clusters', 'users', 'contexts'] as const;
 
+/** What says neither where the server is, nor whom to trust, nor who asks: any other field would contradict ours. */
+const OWN_FIELDS = ['namespace', 'proxy-url', 'disable-compression', 'extensions'];
+
 /**
- * The text of a kubeconfig that has another one added to it: entries of the same name are replaced, all others stay as they are, comments too; the context
- * of what is added becomes the current one. Throws KUBECONFIG_INVALID (usage) for a text that is none, and KUBECONFIG_NAME_TAKEN (refused); `file` is for
- * the message.
+ * The text of a kubeconfig that has another one added to it: entries of the same name are replaced but for what people set themselves, all others stay as
+ * they are, comments too; the context of what is added becomes the current one. Throws KUBECONFIG_INVALID (usage) for a text that is none, and
+ * KUBECONFIG_NAME_TAKEN (refused); `file` is for the message.
  */
 export function mergeKubeconfig(text: string, addition: string, file: string): string {
   const document = parseDocument(text);
@@ -64,6 +71,10 @@ export function mergeKubeconfig(text: string, addition: string, file: string): s
     const list = lists[i] as YAMLSeq<YAMLMap>;
     const entries = (added.get(key) as YAMLSeq<YAMLMap>).items;
     const names = entries.map((entry) => entry.get('name'));
+    for (const entry of entries) {
+      const own = Object.entries(before[key].get(entry.get('name')) ?? {}).filter(([field]) => OWN_FIELDS.includes(field));
+      for (const [field, value] of own) entry.setIn([SINGULAR[key], field], value);
+    }
     list.items = [...list.items.filter((entry) => !names.includes(entry.get('name'))), ...entries];
     // An empty list is written in brackets.
     list.flow = false;
@@ -71,6 +82,18 @@ export function mergeKubeconfig(text: string, addition: string, file: string): s
   });
   document.set('current-context', added.get('current-context'));
   return document.toString({ lineWidth: 0 });
+}
+
+/** Refuses a file that is to be handed to `user` and has credentials of others. Throws KUBECONFIG_SHARED (refused), KUBECONFIG_INVALID (usage). */
+export function refuseOtherUsers(text: string, user: string, file: string): void {
+  const others = [...entriesOf(parseDocument(text), file).users.keys()].map(String).filter((name) => !name.endsWith(`-${user}`));
+  if (others.length === 0) return;
+  throw new SlipwayError(`${file} has the credentials of ${others.join(', ')}, which ${user} would get with it`, {
+    code: 'KUBECONFIG_SHARED',
+    category: 'refused',
+    where: { file },
+    hint: 'name another file with --out; or add --merge, if the file stays with you',
+  });
 }
 
 type Fields = Readonly<Record<string, unknown>>;

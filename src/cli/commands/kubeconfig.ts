@@ -8,7 +8,7 @@ import { clientCertificate } from '../../components/kubernetes-client.ts';
 import { API_PORT, controlPlanes } from '../../components/topology.ts';
 import { isIPv4, isIPv6, rangeOf } from '../../config/addresses.ts';
 import type { Cluster } from '../../config/cluster.ts';
-import { mergeKubeconfig, operatorKubeconfig, type KubeconfigServer } from '../../pki/kubeconfig.ts';
+import { DEFAULT_USER, mergeKubeconfig, operatorKubeconfig, refuseOtherUsers, type KubeconfigServer } from '../../pki/kubeconfig.ts';
 import type { CertificateSpec } from '../../pki/types.ts';
 import { targetsOf } from '../../verbs/open/targets.ts';
 import type { Io } from '../io.ts';
@@ -38,6 +38,8 @@ export const kubeconfig: Handler = async ({ options: given }, io) => {
       });
     }
     const before = file === undefined ? undefined : await textOf(file);
+    if (before !== undefined && given['merge'] !== true && spec.commonName !== DEFAULT_USER)
+      refuseOtherUsers(before, spec.commonName, file!);
     const { certificatePem, keyPem, notAfter } = await state.issue('operator', spec).catch(async (error: unknown) => {
       // The next `certs requests` writes it.
       if (isSlipwayError(error) && error.code === 'CERTIFICATES_UNSIGNED') await state.request('operator', spec);
@@ -81,7 +83,7 @@ const DAY = 24;
 
 /** What the certificate says of its owner: it cannot be taken back before it ends, so that it ends soon. */
 function specOf(given: Readonly<Record<string, unknown>>): CertificateSpec {
-  const user = (given['user'] as string | undefined) ?? 'admin';
+  const user = (given['user'] as string | undefined) ?? DEFAULT_USER;
   const groups = (given['group'] as string[] | undefined) ?? [clusterAdmins];
   const reserved = [user, ...groups].find((name) => name.startsWith('system:') || !/^[^\s\p{C}]{1,64}$/u.test(name));
   if (reserved !== undefined)

@@ -108,3 +108,12 @@ test('where the authority has its key elsewhere, the request is written with the
   const key = createPrivateKey(Buffer.from(parse(out).users[0].user['client-key-data'], 'base64'));
   expect(certificateOf(out).checkPrivateKey(key)).toBe(true);
 });
+
+test('a file for somebody else does not have the key of the administrator, unless that is asked for', async () => {
+  const [mine, hers] = [join(directory, 'kubeconfig'), join(directory, 'anna.yaml')];
+  await kubeconfig('--out', mine);
+  const before = await readFile(mine, 'utf8');
+  expect(await kubeconfig('--out', mine, '--user', 'anna')).toMatchObject({ code: 5, err: expect.stringContaining('[KUBECONFIG_SHARED]') });
+  expect(await readFile(mine, 'utf8')).toBe(before);
+  for (const words of [[mine, '--merge'], [hers], [hers]]) expect((await kubeconfig('--user', 'anna', '--out', ...words)).code).toBe(0);
+});

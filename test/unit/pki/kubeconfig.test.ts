@@ -123,3 +123,25 @@ describe('a name that the file has already', () => {
     expect(parse(mergeKubeconfig(before, addition, 'config')).clusters).toEqual(expect.arrayContaining(parse(addition).clusters));
   });
 });
+
+test('what somebody has set in our entries outlasts a merge, unless it contradicts ours', () => {
+  const before = `clusters:
+  - name: prod
+    cluster: { server: 'https://10.0.0.11:6443', proxy-url: 'socks5://localhost:1080', insecure-skip-tls-verify: true, certificate-authority: ca.crt }
+users: [{ name: prod-admin, user: { token: x } }]
+contexts: [{ name: prod, context: { cluster: prod, user: prod-admin, namespace: shop } }]
+`;
+  const ours = parse(operatorKubeconfig(options));
+  const { clusters, users, contexts } = parse(mergeKubeconfig(before, operatorKubeconfig(options), 'config'));
+  expect(clusters[0].cluster).toEqual({ ...ours.clusters[0].cluster, 'proxy-url': 'socks5://localhost:1080' });
+  expect([users, contexts[0].context.namespace]).toEqual([ours.users, 'shop']);
+});
+
+test('another user gets a context of their own', () => {
+  const merged = parse(mergeKubeconfig(operatorKubeconfig(options), operatorKubeconfig({ ...options, user: 'anna' }), 'config'));
+  expect(merged.contexts).toEqual([
+    { name: 'prod', context: { cluster: 'prod', user: 'prod-admin' } },
+    { name: 'anna@prod', context: { cluster: 'prod', user: 'prod-anna' } },
+  ]);
+  expect(merged['current-context']).toBe('anna@prod');
+});
