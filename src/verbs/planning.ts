@@ -12,6 +12,7 @@ import { artefactsToFetch } from '../phases/fetch-artifacts.ts';
 import { namedCertificates } from './certificates.ts';
 import { checkFlags, fetchAndCheckFlags, uncheckedWarning, type Unchecked } from './check-flags.ts';
 import { compareLock } from './guards/lock.ts';
+import { refuseOutOfOrder, refuseUngated } from './guards/skipped-phases.ts';
 import { backupFilesIfThere, readBackupFiles } from './open/backup-files.ts';
 import type { OpenCluster, Whom } from './open/cluster.ts';
 import { readManifests } from './open/manifests.ts';
@@ -94,6 +95,7 @@ export function planning(
     rotating,
   }: Wanted,
 ): Planning {
+  if (upgrading) refuseOutOfOrder(skipPhase, upgrading);
   const { cluster, locate, file, store, bundle, emit, stop } = open;
   const question = { cluster, locate, file, store, signal: stop };
   let unchecked: readonly Unchecked[] | undefined;
@@ -166,5 +168,5 @@ function withoutPhases<C, By>(whole: Playbook<C, By>, skip: readonly string[]): 
       hint: `phases of ${whole.verb}: ${whole.phases.map(({ id }) => id).join(', ')}`,
     });
   }
-  return { ...whole, skip };
+  return { ...whole, skip, planChecks: [...(whole.planChecks ?? []), ...(skip.length > 0 ? [refuseUngated] : [])] };
 }

@@ -1,0 +1,37 @@
+import { SlipwayError } from '../../base/errors.ts';
+import { groupBy } from '../../base/group.ts';
+import { several } from '../../base/words.ts';
+import type { Step } from '../../engine/step.ts';
+import type { Context } from '../../phases/context/context.ts';
+import { controlPlane } from '../../phases/control-plane.ts';
+import { kubelet } from '../../phases/kubelet.ts';
+import { network } from '../../phases/network.ts';
+import { ready } from '../../phases/ready.ts';
+
+/** Refuses a plan in which a change has lost its gate with a phase that is left out. Throws PHASE_NEEDED (refused). */
+export function refuseUngated(steps: readonly Step[]): void {
+  const has = (change: readonly Step[], kind: Step['action']['kind']): boolean => change.some(({ action }) => action.kind === kind);
+  const hosts = [...groupBy(steps, ({ change }) => change)]
+    .filter(([name, change]) => name !== undefined && has(change, 'unit') && !has(change, 'wait'))
+    .map(([, change]) => change[0]!.host);
+  if (hosts.length > 0)
+    throw needed(ready.id, `what serves on ${several(hosts)} would be restarted without waiting for it, and not be put back when it fails`);
+}
+
+/**
+ * Refuses to leave out what must have the other version first: on the way back that is what nodes run. Throws PHASE_NEEDED (refused).
+ *
+ * @see https://kubernetes.io/releases/version-skew-policy/
+ */
+export function refuseOutOfOrder(skip: readonly string[], { back }: NonNullable<Context['upgrading']>): void {
+  const first = (back ? [kubelet, network] : [controlPlane]).find(({ id }) => skip.includes(id));
+  if (first) throw needed(first.id, 'nodes would run a newer version than the API servers');
+}
+
+function needed(phase: string, why: string): SlipwayError {
+  return new SlipwayError(`the phase ${phase} cannot be left out: ${why}`, {
+    code: 'PHASE_NEEDED',
+    category: 'refused',
+    hint: `run it without --skip-phase ${phase}`,
+  });
+}
