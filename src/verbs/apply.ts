@@ -1,8 +1,7 @@
-import type { Finish } from '../engine/pipeline.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { planDocument, planScope, type PlanDocument, type PlanScope } from './plan-document.ts';
 import { applying, proposalOf, type ChangingOptions, type PlanningOptions, type Wanted } from './planning.ts';
-import { carryOut, type Proposal } from './run.ts';
+import { carryOut, type Carried, type Proposal } from './run.ts';
 import { refuseForeignPlan, refuseOtherPlan, type SavedPlan } from './saved-plan.ts';
 
 export interface ApplyOptions extends ChangingOptions, Pick<Wanted, 'restoring'> {
@@ -13,7 +12,7 @@ export interface ApplyOptions extends ChangingOptions, Pick<Wanted, 'restoring'>
 }
 
 /** Makes the hosts what the cluster file says. */
-export async function apply(open: OpenCluster, options: ApplyOptions): Promise<Finish> {
+export async function apply(open: OpenCluster, options: ApplyOptions): Promise<Carried> {
   const { saved, accepted } = options;
   const scope = scopeOf(open, options);
   if (saved) refuseForeignPlan(saved, { cluster: open.cluster.name, file: open.file });

@@ -41,18 +41,23 @@ export function working(
 }
 
 interface Owing {
-  /** Whether the verb brings the hosts that it goes to all that they are owed. */
+  /** Whether the verb brings the hosts that it goes to all that they are owed, when no phase is left out. */
   pays: boolean;
 }
 
+/** `without`: what the run has left out, in words: hosts that could not be reached, and phases. */
+export type Carried = Finish & { without: readonly string[] };
+
 /** Runs the pipeline of a verb, and notes the names of its hosts and what those that it went on without are owed, also when it fails halfway. */
-export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays }: Owing): Promise<Finish> {
+export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays }: Owing): Promise<Carried> {
+  const { skip = [] } = pipeline.playbook;
+  let unreached: string[] = [];
   let context: Context | undefined;
   const note = async (found: Context, paid: boolean): Promise<void> => {
     await noteDebts(open, found, { paid });
     await noteNodeNames(open.state.directory, found);
   };
-  return runPipeline({
+  const finish = await runPipeline({
     ...pipeline,
     operator: (gathered) => {
       ({ context } = gathered);
@@ -60,11 +65,12 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
     },
     record: async (gathered) => {
       await pipeline.record?.(gathered);
+      unreached = (gathered.context.skipped ?? []).map(({ host }) => host.name);
       const changed = context;
       context = undefined;
       // First, because the copies take the names along.
       try {
-        await note(gathered.context, pays);
+        await note(gathered.context, pays && skip.length === 0);
       } finally {
         if (changed !== undefined) await renewCopies(open, changed);
       }
@@ -74,6 +80,7 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
     if (context !== undefined) await note(context, false).catch(() => {});
     throw error;
   });
+  return { ...finish, without: [...unreached, ...skip.map((id) => `the phase ${id}`)] };
 }
 
 /** What scheduled backups take along, after a run that has changed something. That has done its work, whatever becomes of this. */

@@ -1,10 +1,9 @@
 import { rollback, upgrade as playbook } from '../../playbooks/upgrade.ts';
-import type { Finish } from '../engine/pipeline.ts';
 import type { Context } from '../phases/context/context.ts';
 import { plan } from './apply.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying, type ChangingOptions, type PlanningOptions, type Wanted } from './planning.ts';
-import { carryOut, noting, type Edit } from './run.ts';
+import { carryOut, noting, type Carried, type Edit } from './run.ts';
 
 type Upgrading = NonNullable<Context['upgrading']>;
 
@@ -15,7 +14,7 @@ export interface UpgradeOptions extends ChangingOptions {
 }
 
 /** Takes the cluster to the version that it is opened with, be it the one before, and notes it in the cluster file. */
-export async function upgrade(open: OpenCluster, { edit, upgrading, ...options }: UpgradeOptions): Promise<Finish> {
+export async function upgrade(open: OpenCluster, { edit, upgrading, ...options }: UpgradeOptions): Promise<Carried> {
   const pipeline = applying(open, { ...options, ...towards(upgrading) });
   return carryOut(open, noting(pipeline, open.file, edit), { pays: true });
 }

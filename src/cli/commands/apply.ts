@@ -1,7 +1,7 @@
 import { apply as applyTo } from '../../verbs/apply.ts';
 import { readSavedPlan } from '../../verbs/saved-plan.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
-import { ending } from '../result/ending.ts';
+import { ending, inPart } from '../result/ending.ts';
 import { reportPathOf } from '../run/log-file.ts';
 import { withSession } from '../run/session.ts';
 import type { Handler } from './command.ts';
@@ -23,8 +23,9 @@ export const apply: Handler = async ({ args, options: given }, io) => {
         : ` Use it:\n  slipway kubeconfig${also} --out kubeconfig\n  export KUBECONFIG=$PWD/kubeconfig\n  kubectl get nodes`;
     return ending(session, { finish, options, io }, (took) =>
       finish.kind === 'unchanged'
-        ? `Nothing to change: ${limit.length === 0 ? 'the cluster' : limit.join(', ')} is as the file says (${took}).`
-        : `Done in ${took}.${use}\nReport: ${reportPathOf(session.cluster.name, io)}`,
+        ? (inPart(finish, took) ??
+          `Nothing to change: ${limit.length === 0 ? 'the cluster' : limit.join(', ')} is as the file says (${took}).`)
+        : `${inPart(finish, took) ?? `Done in ${took}.`}${use}\nReport: ${reportPathOf(session.cluster.name, io)}`,
     );
   });
 };

@@ -7,7 +7,7 @@ import { parseCluster } from '../../config/parse.ts';
 import { waysFrom } from '../../verbs/guards/versions.ts';
 import { planUpgrade, upgrade as upgradeCluster } from '../../verbs/upgrade.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
-import { ending } from '../result/ending.ts';
+import { ending, inPart } from '../result/ending.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { formatted } from '../result/formatted.ts';
 import { planText } from '../result/plan-text.ts';
@@ -59,8 +59,12 @@ export const upgrade: Handler = async ({ options: given }, io) => {
       return exitCodes.ok;
     }
     const finish = await upgradeCluster(session, { ...options, edit, upgrading, confirm: confirmPlan(session, { options, io, note }) });
-    return ending(session, { finish, options, io }, (took) =>
-      finish.kind === 'unchanged' ? `Nothing to change: the cluster runs ${to} (${took}).` : `Done in ${took}: the cluster runs ${to}.`,
+    return ending(
+      session,
+      { finish, options, io },
+      (took) =>
+        inPart(finish, took) ??
+        (finish.kind === 'unchanged' ? `Nothing to change: the cluster runs ${to} (${took}).` : `Done in ${took}: the cluster runs ${to}.`),
     );
   });
 };

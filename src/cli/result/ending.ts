@@ -1,6 +1,7 @@
-import { count } from '../../base/words.ts';
+import { count, list } from '../../base/words.ts';
 import type { Finish } from '../../engine/pipeline.ts';
 import { hostsOf } from '../../engine/plan.ts';
+import type { Carried } from '../../verbs/run.ts';
 import type { GlobalOptions } from '../commands/options.ts';
 import type { Io } from '../io.ts';
 import type { CommandSession } from '../run/session.ts';
@@ -40,4 +41,10 @@ export async function ending(
       `The cluster file wants ${count(pending, 'more step')}, which ${pending === 1 ? 'is' : 'are'} left to slipway apply.\n`,
     );
   return exitCodes.ok;
+}
+
+/** The last words of a run that has left something out, and so cannot speak for the whole cluster. Undefined: it has not. */
+export function inPart({ kind, without }: Carried, took: string): string | undefined {
+  if (without.length === 0) return undefined;
+  return `${kind === 'unchanged' ? `Nothing to change in the rest (${took})` : `Done in ${took}`}. Left out: ${list(without)}.`;
 }

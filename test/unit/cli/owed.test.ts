@@ -3,7 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SlipwayError } from '../../../src/base/errors.ts';
+import { inPart } from '../../../src/cli/result/ending.ts';
+import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { debtText, noteDebts, readDebts } from '../../../src/verbs/owed.ts';
+import { carryOut, type Carried, type VerbPipeline } from '../../../src/verbs/run.ts';
 import { contextOf } from '../phases/context.ts';
 
 describe('what hosts are owed that did not answer', () => {
@@ -40,6 +43,31 @@ describe('what hosts are owed that did not answer', () => {
       'w-1': 'since 2026-11-01 (slipway apply: nobody there)',
       'w-2': 'since 2026-11-02 (slipway apply: nobody there)',
     });
+  });
+
+  function carry(skip: string[], skipped: typeof base.skipped = []): Promise<Carried> {
+    const pipeline: Partial<VerbPipeline> = {
+      playbook: { verb: 'apply', checks: [], phases: [], verification: async () => {}, skip },
+      gather: async () => ({ context: { ...base, skipped }, states: {}, stamps: {} }),
+      ...{ emit: () => {}, stop: new AbortController().signal },
+    };
+    const open = { state: { directory }, cluster: base.cluster, lock: { verb: 'slipway apply' } };
+    return carryOut(open as OpenCluster, pipeline as VerbPipeline, { pays: true });
+  }
+
+  test('stays owed by a run that left a phase out', async () => {
+    await run(['w-1'], day(1));
+    await carry(['kubelet']);
+    expect(Object.keys(await readDebts(directory))).toEqual(['w-1']);
+    await carry([]);
+    expect(await readDebts(directory)).toEqual({});
+  });
+
+  test('is in the last words of a run, as phases are that it left out', async () => {
+    const error = new SlipwayError('nobody there', { code: 'REMOTE_UNREACHABLE', category: 'unreachable' });
+    const finish = await carry(['kubelet'], [{ host: base.cluster.hosts[1]!, error }]);
+    expect(inPart(finish, '2 s')).toBe('Nothing to change in the rest (2 s). Left out: w-1 and the phase kubelet.');
+    expect(inPart(await carry([]), '2 s')).toBeUndefined();
   });
 
   test('is nothing that others wrote there', async () => {
