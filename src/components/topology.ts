@@ -1,4 +1,4 @@
-import { nthAddress } from '../config/addresses.ts';
+import { dnsAddressIn, nthAddress } from '../config/addresses.ts';
 import type { Cluster, Host, Taint } from '../config/cluster.ts';
 import { CONTROL_PLANE_TAINT } from '../config/taints.ts';
 import { bug } from '../base/errors.ts';
@@ -67,7 +67,7 @@ export const etcdClientUrl = (host: Host): string => `https://${nodeAddress(host
 /** The Service `kubernetes` in `default` has the first address of the range (kube-apiserver's own rule). */
 export const apiServiceAddress = (cluster: Cluster): string => nthAddress(cluster.network.serviceCidr, 1);
 /** By convention of kubeadm the tenth. */
-export const dnsServiceAddress = (cluster: Cluster): string => nthAddress(cluster.network.serviceCidr, 10);
+export const dnsServiceAddress = (cluster: Cluster): string => dnsAddressIn(cluster.network.serviceCidr);
 
 /** What nodes talk to: a load balancer of the user's own, or the one on each node. */
 export function nodeApiServer(cluster: Cluster): string {

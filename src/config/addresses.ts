@@ -86,3 +86,6 @@ function toNumber(address: string): number {
 function toText(n: number): string {
   return [24, 16, 8, 0].map((shift) => Math.floor(n / 2 ** shift) % 256).join('.');
 }
+
+/** Where pods find the cluster's name server. */
+export const dnsAddressIn = (serviceCidr: string): string => nthAddress(serviceCidr, 10);

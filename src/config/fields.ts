@@ -200,13 +200,15 @@ export const taintText = text(
 
 export const registry = text((v) => {
   if (/^\w+:\/\//.test(v)) return { complaint: 'is a URL', suggestion: v.replace(/^\w+:\/\//, '').replace(/\/.*$/, '') };
-  return /^[\w.-]+(:\d{1,5})?$/.test(v)
+  return /^[\w-]+(\.[\w-]+)*\.?(:\d{1,5})?$/.test(v)
     ? undefined
     : { complaint: 'is not the name of a registry', suggestion: 'such as docker.io or registry.example.com:5000' };
 });
 
 export const url = text(
   (v) => {
+    // The parser takes the second for a part of the first.
+    if (/[\s,;]https?:\/\//i.test(v.trim())) return { complaint: 'is more than one URL', instead: 'this' };
     let parsed: URL;
     try {
       parsed = new URL(v);
@@ -245,7 +247,7 @@ export const flagValue = z
 /** What the words mean only systemd knows; it is asked on the host. */
 export const calendar = text(
   (v) => {
-    if (/^[\w*:,./~ +-]+$/.test(v)) return undefined;
+    if (/^[\w*:,./~ +-]+$/.test(v) && v.trim() !== '') return undefined;
     return { complaint: 'is not a time as systemd writes it', suggestion: 'such as daily, 04:30 or Mon..Fri 22:00' };
   },
   { examples: ['04:30'] },

@@ -1,4 +1,4 @@
-import { contains, isIPv4, isIPv6, rangeOf } from '../addresses.ts';
+import { contains, dnsAddressIn, isIPv4, isIPv6, rangeOf } from '../addresses.ts';
 import type { Problem } from '../problem.ts';
 import type { Rule } from './rule.ts';
 
@@ -34,6 +34,22 @@ const endpointIsNoHost: Rule = {
     };
     return [problem];
   },
+};
+
+/** No fault: it works on a single host, and where each node has a load balancer of somebody's own. */
+const endpointIsNotLocal: Rule = {
+  needs: [],
+  check: ({ api: { endpoint } }) =>
+    endpoint !== 'node-local' && /(^|\.)localhost$/i.test(endpoint.host)
+      ? [
+          {
+            path: ENDPOINT,
+            message: `${endpoint.host} is every machine itself: nodes and kubectl find the API only where something listens there`,
+            hint: 'Use endpoint: node-local, or the address of a load balancer.',
+            warning: 'ENDPOINT_LOCAL',
+          },
+        ]
+      : [],
 };
 
 const mirrorsOnce: Rule = {
@@ -129,12 +145,30 @@ const stubDomainsApart: Rule = {
   },
 };
 
+const forwardsElsewhere: Rule = {
+  needs: ['addons.coredns', 'network.serviceCidr'],
+  check: ({ addons: { coredns }, network }) => {
+    if (typeof coredns === 'boolean') return [];
+    const own = dnsAddressIn(network.serviceCidr);
+    const lists = [
+      { path: ['forwarders'], servers: coredns.forwarders },
+      ...Object.entries(coredns.stubDomains).map(([domain, servers]) => ({ path: ['stubDomains', domain], servers })),
+    ];
+    const problem = { message: `${own} is CoreDNS itself, which would ask itself without end`, hint: 'Name another name server.' };
+    return lists.flatMap(({ path, servers }) =>
+      servers.flatMap((server, i) => (server.split(':')[0] === own ? [{ ...problem, path: [...COREDNS, ...path, i] }] : [])),
+    );
+  },
+};
+
 export const serviceRules: readonly Rule[] = [
   endpointApart,
   endpointIsNoHost,
+  endpointIsNotLocal,
   mirrorsOnce,
   bundleHasAll,
   mirrorsEncrypted,
   corefileIsAll,
   stubDomainsApart,
+  forwardsElsewhere,
 ];

@@ -779,3 +779,19 @@ test.each([
   const text = fileOf([control(1, `, taints: ["${taint}"]`), '{ address: 10.0.0.2, taints: ["c=d:NoSchedule"] }'], `addons: ${addons}`);
   expect(warningsOf(text)).toEqual(homeless.map((name) => expect.stringMatching(`ADDONS_NO_NODE .* keeps ${name} away`)));
 });
+
+test.each([
+  ['addons: { coredns: { forwarders: [192.0.2.53, 10.96.0.10] } }', 'forwarders[1]: 10.96.0.10 is CoreDNS itself'],
+  ['addons: { coredns: { stubDomains: { corp.example: ["10.96.0.10:53"] } } }', '[0]: 10.96.0.10 is CoreDNS itself'],
+  ['runtime: { registryMirrors: [{ registry: docker.io, endpoints: ["https://a.example,https://b.example"] }] }', 'is more than one URL'],
+  ['artifacts: { source: { mirror: "https://a.example/ https://b.example/" } }', 'is more than one URL'],
+  ['runtime: { registryMirrors: [{ registry: .., endpoints: ["https://a.example"] }] }', 'is not the name of a registry'],
+  ['backup: { schedule: " " }', 'is not a time as systemd writes it'],
+])('what cannot work is refused: %s', (line, problem) => {
+  expect(problemsOf(spec(line))).toContainEqual(expect.stringContaining(problem));
+});
+
+test('a mirror may have a URL in its path, and an endpoint on localhost is warned of', () => {
+  expect(warningsOf(spec('artifacts: { source: { mirror: "https://a.example/https://b.example" } }'))).toEqual([]);
+  expect(warningsOf(spec('api: { endpoint: { host: localhost } }'))).toEqual([expect.stringContaining('ENDPOINT_LOCAL')]);
+});
