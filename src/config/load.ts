@@ -31,5 +31,14 @@ export async function readClusterFile(path: string): Promise<string> {
       cause: error,
     });
   }
+  // Its byte order mark, either way round.
+  if (['fffe', 'feff'].includes(bytes.toString('hex', 0, 2))) {
+    throw new SlipwayError(`The cluster file ${path} is UTF-16, and must be UTF-8`, {
+      code: 'CLUSTER_FILE_UNREADABLE',
+      category: 'usage',
+      where: { file: path },
+      hint: 'Save it as UTF-8. In Windows PowerShell > writes UTF-16: use Out-File -Encoding utf8.',
+    });
+  }
   return bytes.toString('utf8');
 }

@@ -261,3 +261,10 @@ describe('what is not a cluster file is refused in one sentence', () => {
     expect(problemsOf(text)).toEqual([problem]);
   });
 });
+
+test('a file in UTF-16 is called so', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'slipway-utf16-'));
+  const path = join(directory, 'cluster.yaml');
+  await writeFile(path, `\uFEFF${fileOf([CONTROL])}`, 'utf16le');
+  await expect(loadCluster(path).finally(() => rm(directory, { recursive: true }))).rejects.toThrow('is UTF-16, and must be UTF-8');
+});
