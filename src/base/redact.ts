@@ -27,6 +27,16 @@ const keyBody = [
   String.raw`(?:${gap}-----END [A-Z0-9 ]*PRIVATE KEY-----)?`,
 ].join('');
 
+/** Last words of a name, as in DB_TOKEN. Of names in one word only known ones: imagePullSecret names a thing, InvalidToken an error, NOPASSWD a rule. */
+const lastWords = [
+  'client-key-data|clientKeyData|passwd|secretbox|aescbc',
+  '(?:client)?secret|(?:access|refresh|auth|api)?token',
+  '(?:private|api|access|secretAccess)[-_]?key|secret[-_]key',
+].join('|');
+const secretName = `(?:password|passphrase|(?<![a-z0-9])(?:${lastWords}))`;
+/** A switch, and what a hint has in the place of a value. */
+const noSecret = String.raw`(?:true|false|\.\.\.)(?![^\s,])`;
+
 /**
  * Shapes that are secret whatever their value: the first group stays, the second goes. No host can take long with them, nor hide with them
  * more than its own words: they are linear, and end where the secret does.
@@ -42,7 +52,7 @@ const shapes: readonly RegExp[] = [
   /(\bbearer\s+)([\w.~+/=-]{8,})/gi,
   /(\bauthorization["']?\s*:\s*["']?basic\s+)([\w+/=-]+)/gi,
   // Fields of kubeconfigs, encryption configurations and the like, as YAML, JSON, flags or environment.
-  /(\b(?:client-key-data|clientKeyData|token|password|passwd|passphrase|secret|secretbox|aescbc|private[-_]?key|api[-_]?key|access[-_]?key)["']?[ \t]*[:=][ \t]*)("(?:[^"\\\n]|\\.)+"|'[^'\n]+'|[^\s"',;&{}[\]]+)/gi,
+  new RegExp(String.raw`(${secretName}["']?[ \t]*[:=][ \t]*)(?!${noSecret})("(?:[^"\\\n]|\\.)+"|'[^'\n]+'|[^\s"',;&{}[\]]+)`, 'gi'),
   // Credentials in a URL.
   /(:\/\/[^\s:/?#@"<>]*:)([^\s/?#"<>]+)(?=@)/g,
   // A token in the place of the user.

@@ -82,6 +82,13 @@ describe('what looks like a secret', () => {
     ['a service account token', 'x eyJhbGciOiJSUzI1NiJ9.eyJpc3MiOiJrdWJlIn0.c2lnbmF0dXJl y', 'x *** y'],
     ['a bearer token', 'Authorization: Bearer 0123456789abcdef', 'Authorization: Bearer ***'],
     ['a password field', 'password: hunter2', 'password: ***'],
+    ['a variable', 'DB_PASSWORD=a PGPASSWORD=b GITHUB_TOKEN=c', 'DB_PASSWORD=*** PGPASSWORD=*** GITHUB_TOKEN=***'],
+    ['a key of S3', 'aws_secret_access_key = abc', 'aws_secret_access_key = ***'],
+    [
+      'a field in camel case',
+      'clientSecret: a, adminPassword: b, accessToken: c',
+      'clientSecret: ***, adminPassword: ***, accessToken: ***',
+    ],
     ['a JSON field', '{"token":"abc","name":"x"}', '{"token":***,"name":"x"}'],
     ['a flag', '--token=abc --name=x', '--token=*** --name=x'],
     ['an encryption key', '        - name: key1\n          secret: c2VjcmV0c2VjcmV0\n', '        - name: key1\n          secret: ***\n'],
@@ -97,6 +104,9 @@ describe('what looks like a secret', () => {
     ['a public key', '-----BEGIN PUBLIC KEY-----\nMFkw\n-----END PUBLIC KEY-----'],
     ['a YAML map under such a name', 'secret:\n  name: x'],
     ['a field whose name only begins like one', 'secretName: x, tokenReview: y'],
+    ['a field whose name only ends like one', 'imagePullSecret: x, InvalidToken: it is malformed, NOPASSWD: ALL'],
+    ['a switch', 'usePassword: false'],
+    ['a hint', 'aws_access_key_id = ..., aws_secret_access_key = ...'],
     ['a login', 'ssh://admin@host, and https://host/image@sha256:ab'],
     ['a time of day', 'at 10:20:30 on host cp-1:6443'],
   ])('%s stays', (_name, text) => {
