@@ -56,7 +56,7 @@ export function verdictOf(error: unknown): Verdict {
 
 function notSent({ kind, subject, host }: SecretQuestion, refusedBy: readonly string[]): SlipwayError {
   return remoteError(host, kind === 'sudo-password' ? 'SUDO_PASSWORD_WRONG' : 'AUTH_REFUSED', {
-    message: `${subject} was not sent the ${kind.replace('-', ' ')}: ${[...new Set(refusedBy)].join(', ')} refused it, and no host has accepted it`,
+    message: `${subject} was not sent the ${kind.replace('-', ' ')}, since ${[...new Set(refusedBy)].join(', ')} refused it and no host has accepted it`,
     hint: 'Check the password. It is not tried on more hosts, for they may lock the account.',
   });
 }

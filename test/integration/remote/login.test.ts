@@ -292,7 +292,7 @@ describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (meth
     const errors = await Promise.all([...'abcdef'].map((name) => refusal(server.target({ name }), { prompts })));
     expect(server.credentials).toHaveLength(3);
     expect(errors.map(({ code }) => code)).toEqual(Array(6).fill('AUTH_REFUSED'));
-    expect(errors.filter(({ message }) => /was not sent the password: \w, \w, \w refused it/.test(message))).toHaveLength(3);
+    expect(errors.filter(({ message }) => /was not sent the password, since \w, \w, \w refused it/.test(message))).toHaveLength(3);
   });
 
   test('goes on after two hosts that have another password', async () => {
