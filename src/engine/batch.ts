@@ -7,7 +7,7 @@ import { functionsFor, shellFor } from './actions/index.ts';
 import { piecesOf } from './archives.ts';
 import { wantedDigest } from './plan.ts';
 import { obtaining } from './relay.ts';
-import { KEPT, OPT, RECORD, RUN, VAR } from './state.ts';
+import { KEPT, NEVER, OPT, RECORD, RUN, VAR } from './state.ts';
 import type { Content, ScriptAction, Step } from './step.ts';
 
 /** One script for several steps of a host, and what it reads. */
@@ -81,7 +81,7 @@ export async function stepsBatch(steps: readonly Step[], options: BatchOptions):
   const changing = steps.some(({ change }) => change !== undefined);
   const script = [
     prelude(options, changing || steps.some((step) => step.action.kind === 'package')),
-    ...(changing ? [scriptOf('engine/change', { KEPT, RECORD })] : []),
+    ...(changing ? [scriptOf('engine/change', { KEPT, RECORD, NEVER })] : []),
     ...functionsFor(steps.map(({ action }) => action)),
     ...(input.length === 0 ? [] : [scriptOf('engine/input', { RUN, BYTES: input.length })]),
     text,

@@ -68,6 +68,8 @@ export const VAR = '/var/lib/slipway';
 export const KEPT = `${VAR}/change`;
 /** What was done, a line for each step: digest and id. The last one of an id counts. */
 export const RECORD = `${VAR}/wanted`;
+/** In the place of a digest: the step was done for the first time, and put back. */
+export const NEVER = '0'.repeat(16);
 /** Where what holds only until the next boot lives: locks, digests of oneshot units. */
 export const RUN = '/run/slipway';
 
@@ -159,7 +161,7 @@ export function parseState(output: string, commands: readonly string[]): HostSta
       section('sysctls').map((line) => [line.slice(0, line.indexOf('=')).replaceAll('/', '.'), line.slice(line.indexOf('=') + 1).trim()]),
     ),
     commands,
-    recorded: Object.fromEntries(section('record').map((line) => [line.slice(17), line.slice(0, 16)])),
+    recorded: readRecord(section('record')),
     artefacts: readArtefacts(section('opt'), section('manifest')),
     probes: Object.fromEntries(
       [...sections]
@@ -197,6 +199,11 @@ function split(output: string): Map<string, string[]> {
   }
   for (const list of sections.values()) while (list.at(-1) === '') list.pop();
   return sections;
+}
+
+function readRecord(lines: readonly string[]): Record<string, string> {
+  const last = new Map(lines.map((line) => [line.slice(17), line.slice(0, 16)]));
+  return Object.fromEntries([...last].filter(([, digest]) => digest !== NEVER));
 }
 
 function readDigests(lines: readonly string[]): Map<string, string> {

@@ -2,7 +2,7 @@
 # A script that nobody listens to any more goes on, and so do the programs that it starts; what fails to tell of itself is put back like anything
 # else that fails. With each change come `s_again`, which looks whether what was put back serves, and `s_irreversible`, whether it is too late for that.
 #
-# KEPT is the directory for what is kept; RECORD is the list of what was done.
+# KEPT is the directory for what is kept; RECORD is the list of what was done, where NEVER stands for the digest of what was not.
 
 trap '' PIPE HUP
 s_open() {
@@ -29,7 +29,7 @@ s_restarted() {
 }
 s_recall() {
   echo "$1" >>"$KEPT/done"
-  awk -v id="$2" '$2 == id { line = $0 } END { print (line == "" ? "0000000000000000 " id : line) }' "$RECORD" >>"$KEPT/record"
+  awk -v id="$2" -v line="$NEVER $2" '$2 == id { line = $0 } END { print line }' "$RECORD" >>"$KEPT/record"
 }
 s_undo() {
   if s_irreversible; then s_report irreversible "$1"; return; fi

@@ -19,7 +19,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { EngineEvent } from '../../../src/engine/events.ts';
 import { execute, type Outcome } from '../../../src/engine/execute.ts';
 import { digestOf, makePlan } from '../../../src/engine/plan.ts';
-import { KEPT } from '../../../src/engine/state.ts';
+import { KEPT, parseState } from '../../../src/engine/state.ts';
 import type { Action, Desired, Step, WaitAction } from '../../../src/engine/step.ts';
 import { shellHost, type ShellHost } from '../../helpers/shell-host.ts';
 import { desiredOf, stepOf, type Spelt } from '../../helpers/spelt.ts';
@@ -135,6 +135,12 @@ describe('a change', () => {
     // Nobody takes it for drift: the host was not brought to it.
     expect([recorded('a/settings'), recorded('a/new')]).toEqual(['aaaaaaaaaaaaaaaa', '0000000000000000']);
     expect(existsSync(inEtc('after'))).toBe(false);
+  });
+
+  test('that was put back leaves no record of what was new, which would be missed as if hands had taken it', async () => {
+    await play(change('bad'));
+    const { recorded } = parseState(`@record\n${readFileSync(join(host.root, 'var/wanted'), 'utf8')}`, []);
+    expect(recorded).toEqual({ 'a/settings': 'aaaaaaaaaaaaaaaa' });
   });
 
   test('takes back a daemon too that has started again by itself before its turn, and no other', async () => {
