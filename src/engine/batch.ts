@@ -50,12 +50,13 @@ function keep({ action }: Step): string {
 /** Opens a change: what change.sh wants to know of its gates, and what they compare with. What cannot be noted is no reason not to begin. */
 function opening(change: readonly Step[], index: number): string {
   const gates = change.flatMap(({ action }) => (action.kind === 'wait' ? [action] : []));
+  const units = new Set(change.flatMap(({ action }) => (action.kind === 'unit' ? [action.name, ...(action.clients ?? [])] : [])));
   const apart = (text: Shell | undefined): Shell[] => (text === undefined ? [] : [`( ${text}\n)`]);
   return [
     '',
     `s_again() { ${['true', ...gates.flatMap((gate) => apart(shellFor(gate, [])))].join(' && ')}; }`,
     `s_irreversible() { ${['false', ...gates.flatMap(({ irreversible }) => apart(irreversible))].join(' || ')}; }`,
-    sh`s_open ${index} ${change[0]!.change!}`,
+    sh`s_open ${index} ${change[0]!.change!} ${[...units]}`,
     ...gates.flatMap(({ before }) => apart(before)).map((noting: Shell) => `${noting} </dev/null >/dev/null 2>&1`),
     '',
   ].join('\n');

@@ -2,15 +2,24 @@
 # A script that nobody listens to any more goes on, and so do the programs that it starts; what fails to tell of itself is put back like anything
 # else that fails. With each change come `s_again`, which looks whether what was put back serves, and `s_irreversible`, whether it is too late for that.
 #
+# `s_open INDEX CHANGE UNIT...` begins one, which is about these units.
+#
 # KEPT is the directory for what is kept; RECORD is the list of what was done, where NEVER stands for the digest of what was not.
 
 trap '' PIPE HUP
 s_open() {
   s_unless_stopped "$1"
-  s_change=$2
+  s_change=$2; shift 2
   rm -rf "$KEPT"; mkdir -p "$KEPT" || exit 1
   for s_f in paths units running record "done"; do : >"$KEPT/$s_f"; done
   : >>"$RECORD"
+  for s_u in "$@"; do
+    case $(systemctl is-active "$s_u") in
+      active | reloading) s_list running "$s_u $(s_invocation "$s_u")" ;;
+      # Nobody can tell what it will start from.
+      activating | deactivating) s_list running "$s_u none" ;;
+    esac
+  done
 }
 s_close() { s_change=; rm -rf "$KEPT"; }
 # By tee, which names a full disk: the shell calls it an I/O error.
@@ -18,7 +27,6 @@ s_list() { s_to=$1; shift; printf '%s\n' "$@" | tee -a "$KEPT/$s_to" >/dev/null;
 s_keep() {
   case $(stat -c %F "$1" 2>/dev/null) in '' | directory) ;; *) mkdir -p "$KEPT/files${1%/*}"; s_duplicate "$1" "$KEPT/files$1" ;; esac
   s_list paths "$1"
-  case $1 in *.service) ! systemctl is-active --quiet "${1##*/}" || s_list running "${1##*/} $(s_invocation "${1##*/}")" ;; esac
 }
 s_invocation() { systemctl show -p InvocationID "$1"; }
 # A daemon may have ended before its turn, as a scheduler does without its API server: systemd has then started it with what was new.

@@ -20,7 +20,7 @@ import type { EngineEvent } from '../../../src/engine/events.ts';
 import { execute, type Outcome } from '../../../src/engine/execute.ts';
 import { digestOf, makePlan } from '../../../src/engine/plan.ts';
 import { KEPT, parseState } from '../../../src/engine/state.ts';
-import type { Action, Desired, Step, WaitAction } from '../../../src/engine/step.ts';
+import type { Action, Desired, Step, UnitAction, WaitAction } from '../../../src/engine/step.ts';
 import { shellHost, type ShellHost } from '../../helpers/shell-host.ts';
 import { desiredOf, stepOf, type Spelt } from '../../helpers/spelt.ts';
 
@@ -34,6 +34,7 @@ const owner = `${process.getuid!()}:${process.getgid!()}`;
 const SYSTEMCTL = `#!/bin/sh
 [ "$3" != InvocationID ] || { echo "InvocationID=$(cat ROOT/starts/"$4" 2>/dev/null)"; exit; }
 case $1 in
+is-active) [ "$2" = --quiet ] || cat ROOT/states/"$2" 2>/dev/null || echo active ;;
 show) printf 'LoadState=loaded\\nNeedDaemonReload=no\\nFragmentPath=\\nActiveState=active\\nMainPID=1\\n' ;;
 daemon-reload | restart) echo "$* with $(cat ROOT/etc/settings)" >>ROOT/log ;;
 esac
@@ -41,7 +42,7 @@ esac
 
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'slipway-change-'));
-  for (const directory of ['bin', 'etc', 'starts']) mkdirSync(join(root, directory));
+  for (const directory of ['bin', 'etc', 'starts', 'states']) mkdirSync(join(root, directory));
   writeFileSync(join(root, 'bin/systemctl'), SYSTEMCTL.replaceAll('ROOT', root));
   chmodSync(join(root, 'bin/systemctl'), 0o755);
   host = shellHost('a', { root, run: 'this-run', bin: join(root, 'bin') });
@@ -66,7 +67,13 @@ const step = (slug: string, action: Action): Step =>
     action,
   });
 const file = (name: string, text: string): Action => ({ kind: 'file', path: inEtc(name), mode: '0600', owner, content: { text } });
-const unit: Action = { kind: 'unit', name: 'daemon.service', path: '/etc/systemd/system/daemon.service', digest: 'd1' };
+const unitOf = (name: string): UnitAction => ({
+  kind: 'unit',
+  name: `${name}.service`,
+  path: `/etc/systemd/system/${name}.service`,
+  digest: 'd1',
+});
+const unit = unitOf('daemon');
 /** It serves as long as its settings are good. */
 const gate = (condition = `grep -q good ${inEtc('settings')}`): WaitAction => ({ kind: 'wait', condition, timeoutSeconds: 1 });
 
@@ -144,10 +151,15 @@ describe('a change', () => {
   });
 
   test('takes back a daemon too that has started again by itself before its turn, and no other', async () => {
-    const units = ['daemon', 'hasty', 'patient'].map((name) => step(`${name}-file`, file(`${name}.service`, 'new')));
-    const starting = `for u in daemon hasty; do echo 2 >${root}/starts/$u.service; done; ${gate().condition}`;
-    await play([...units, ...change('bad', gate(starting))]);
+    const starting = step('starting', { kind: 'script', script: `for u in daemon hasty; do echo 2 >${root}/starts/$u.service; done` });
+    await play([starting, ...change('bad'), ...['hasty', 'patient'].map((name) => step(name, unitOf(name)))]);
     expect(told().at(-1)).toBe('restart --no-block daemon.service hasty.service with good');
+  });
+
+  test('takes back a daemon that was starting when it began, and starts none that was stopped', async () => {
+    for (const state of ['activating', 'inactive']) writeFileSync(join(root, `states/${state}.service`), state);
+    await play([...change('bad'), ...['activating', 'inactive'].map((name) => step(name, unitOf(name)))]);
+    expect(told().at(-1)).toBe('restart --no-block daemon.service activating.service with good');
   });
 
   test('tells when what ran before does not serve either', async () => {
