@@ -42,9 +42,7 @@ const prelude = ({ run, token }: BatchOptions, waitFor: boolean): Shell =>
 
 /** What a step may replace: kept for the case that the change fails. */
 function keep({ action }: Step): string {
-  if (action.kind === 'file' || action.kind === 'link') return sh`s_keep ${action.path}\n`;
-  if (action.kind !== 'unit') return '';
-  return sh`s_list units ${action.name} ${action.clients ?? []}\n`;
+  return action.kind === 'file' || action.kind === 'link' ? sh`s_keep ${action.path}\n` : '';
 }
 
 /** Opens a change: what change.sh wants to know of its gates, and what they compare with. What cannot be noted is no reason not to begin. */

@@ -49,7 +49,7 @@ s_undo() {
   done <"$KEPT/paths"
   cat "$KEPT/record" >>"$RECORD"
   s_is=untouched
-  [ ! -s "$KEPT/units" ] || systemctl daemon-reload
+  systemctl daemon-reload
   s_units=$(cat "$KEPT/units"; s_restarted)
   if [ -n "$s_units" ]; then
     echo "$s_units" | xargs systemctl restart --no-block

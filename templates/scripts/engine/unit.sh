@@ -8,6 +8,7 @@
 # `s_restart NAME DIGEST CLIENT...`, behind it, has the unit run with the settings of that digest. It never waits: systemd absorbs the order, and readiness is
 # a wait of its own. What runs with the wanted settings already is left running, so that a repeated step disturbs nothing. Clients that run are
 # restarted with it: of jobs for several units, systemd takes the stops in reverse order, and each start after those of what it is ordered after.
+# In a change, what is restarted is listed for the way back (see change.sh).
 # shellcheck disable=SC3013 # -ef is in every shell that is somebody's /bin/sh
 
 s_unit() {
@@ -40,5 +41,6 @@ s_restart() {
   [ "$s_active" = inactive ] || systemctl reset-failed "$s_name" 2>/dev/null || :
   s_with=
   [ "$s_active" != active ] || for s_c in "$@"; do ! systemctl is-active --quiet "$s_c" || s_with="$s_with $s_c"; done
+  [ -z "$s_change" ] || s_list units "$s_name" $s_with
   systemctl restart --no-block $s_with "$s_name"
 }

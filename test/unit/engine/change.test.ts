@@ -1,3 +1,4 @@
+import { spawn } from 'node:child_process';
 import {
   chmodSync,
   existsSync,
@@ -35,7 +36,7 @@ const SYSTEMCTL = `#!/bin/sh
 [ "$3" != InvocationID ] || { echo "InvocationID=$(cat ROOT/starts/"$4" 2>/dev/null)"; exit; }
 case $1 in
 is-active) [ "$2" = --quiet ] || cat ROOT/states/"$2" 2>/dev/null || echo active ;;
-show) printf 'LoadState=loaded\\nNeedDaemonReload=no\\nFragmentPath=\\nActiveState=active\\nMainPID=1\\n' ;;
+show) printf 'LoadState=loaded\\nNeedDaemonReload=no\\nFragmentPath=\\nActiveState=active\\nMainPID=%s\\n' "$(cat ROOT/pid 2>/dev/null || echo 1)" ;;
 daemon-reload | restart) echo "$* with $(cat ROOT/etc/settings)" >>ROOT/log ;;
 esac
 `;
@@ -162,6 +163,21 @@ describe('a change', () => {
     expect(told().at(-1)).toBe('restart --no-block daemon.service activating.service with good');
   });
 
+  test('restarts on its way back what it had restarted, with the clients, and nothing that it had left running', async () => {
+    const digest = 'what-it-runs-with';
+    const { pid } = spawn('sleep', ['60'], { env: { ...process.env, SLIPWAY_INPUTS: digest } });
+    writeFileSync(join(root, 'pid'), String(pid));
+    const steps = change('bad');
+    steps.splice(
+      3,
+      1,
+      step('spared', { ...unitOf('spared'), digest, clients: ['spared-client.service'] }),
+      step('unit', { ...unit, digest: 'what-nothing-runs-with', clients: ['client.service'] }),
+    );
+    await play(steps).finally(() => process.kill(pid!));
+    expect(told().slice(-2)).toEqual(['daemon-reload with good', 'restart --no-block daemon.service client.service with good']);
+  });
+
   test('tells when what ran before does not serve either', async () => {
     const outcome = await play(change('bad', gate('echo never; false')));
     expect(now()).toEqual(BEFORE);
@@ -201,7 +217,7 @@ describe('a change', () => {
     const outcome = await play(change('bad'));
     expect(outcome.failures.map(({ step: { id }, putBack }) => [id, putBack])).toEqual([['a/new', 'untouched']]);
     expect(now()).toEqual({ ...BEFORE, new: true });
-    expect(existsSync(join(root, 'log'))).toBe(false);
+    expect(told()).toEqual(['daemon-reload with good']);
     expect(lstatSync(inEtc('new')).isDirectory()).toBe(true);
   });
 
