@@ -8,7 +8,7 @@ import { piecesOf } from './archives.ts';
 import { wantedDigest } from './plan.ts';
 import { obtaining } from './relay.ts';
 import { KEPT, NEVER, OPT, RECORD, RUN, VAR } from './state.ts';
-import type { Content, ScriptAction, Step } from './step.ts';
+import type { Content, ScriptAction, Step, WaitAction } from './step.ts';
 
 /** One script for several steps of a host, and what it reads. */
 export interface Batch {
@@ -28,8 +28,8 @@ export interface BatchOptions {
   giversAuthority?: string | undefined;
 }
 
-/** How what a change had replaced is after its step failed: nothing had been restarted; it serves as before; it does not serve either; it could not be put back. */
-export type PutBack = 'untouched' | 'serving' | 'broken' | 'irreversible';
+/** How what a change had replaced is after its step failed: nothing had been restarted; it serves as before; it does not serve either; it could not be put back; it was not, because what runs cannot be spared. */
+export type PutBack = 'untouched' | 'serving' | 'broken' | 'irreversible' | 'indispensable';
 
 /** What a line of a batch's output says. */
 export type Report =
@@ -45,6 +45,9 @@ function keep({ action }: Step): string {
   return action.kind === 'file' || action.kind === 'link' ? sh`s_keep ${action.path}\n` : '';
 }
 
+const indispensableOf = ({ indispensable }: WaitAction): Shell | undefined =>
+  indispensable === undefined ? undefined : sh`s_is_due ${indispensable.unit} || exit 1\n` + indispensable.condition;
+
 /** Opens a change: what change.sh wants to know of its gates, and what they compare with. What cannot be noted is no reason not to begin. */
 function opening(change: readonly Step[], index: number): string {
   const gates = change.flatMap(({ action }) => (action.kind === 'wait' ? [action] : []));
@@ -54,6 +57,7 @@ function opening(change: readonly Step[], index: number): string {
     '',
     `s_again() { ${['true', ...gates.flatMap((gate) => apart(shellFor(gate, [])))].join(' && ')}; }`,
     `s_irreversible() { ${['false', ...gates.flatMap(({ irreversible }) => apart(irreversible))].join(' || ')}; }`,
+    `s_indispensable() { ${['false', ...gates.flatMap((gate) => apart(indispensableOf(gate)))].join(' || ')}; }`,
     sh`s_open ${index} ${change[0]!.change!} ${[...units]}`,
     ...gates.flatMap(({ before }) => apart(before)).map((noting: Shell) => `${noting} </dev/null >/dev/null 2>&1`),
     '',
@@ -127,7 +131,9 @@ export function readReports(line: string, token: string): Report[] {
   const at = line.lastIndexOf(`@${token} `);
   const match =
     at >= 0 &&
-    /^@\S+ (started|done|failed|undone|untouched|serving|broken|irreversible|stopped|displaced|wants) (\d+)$/.exec(line.slice(at));
+    /^@\S+ (started|done|failed|undone|untouched|serving|broken|irreversible|indispensable|stopped|displaced|wants) (\d+)$/.exec(
+      line.slice(at),
+    );
   if (!match) return [{ kind: 'output', text: line }];
   const report: Report = { kind: match[1] as 'started', index: Number(match[2]) };
   return at === 0 ? [report] : [{ kind: 'output', text: line.slice(0, at) }, report];

@@ -69,6 +69,8 @@ const PUT_BACK = {
   serving: 'what ran before was put back, and serves again',
   broken: 'what ran before was put back, and does not serve either',
   irreversible: 'the new version stays, because the one before could not read its data',
+  indispensable:
+    'nothing was put back, because etcd has no quorum without this member, which is healthy: bring the other members back first',
 };
 
 function errorOf({ step, message: said, evidence, putBack, cause }: Failure, explain: Explain): SlipwayError {

@@ -107,6 +107,11 @@ export interface ScriptAction {
   timeoutSeconds?: number;
 }
 
+interface Indispensable {
+  unit: string;
+  condition: Shell;
+}
+
 export interface WaitAction {
   kind: 'wait';
   /** Shell text that succeeds when the condition holds; polled on the host every 100 ms. */
@@ -115,6 +120,8 @@ export interface WaitAction {
   before?: Shell;
   /** In a change that has failed: shell text that succeeds when what ran before could not run any more. Nothing is put back then. */
   irreversible?: Shell;
+  /** Nor is anything put back where that would restart this unit while the condition holds. */
+  indispensable?: Indispensable;
   timeoutSeconds: number;
   /** The units whose logs explain a failure: of those that are not active, or that the condition names. */
   units?: readonly string[];

@@ -123,6 +123,13 @@ const actions = {
       condition: z.string().describe('Shell text that succeeds when the condition holds.'),
       before: z.string().exactOptional().describe('Shell text that notes, before a change begins, what the condition compares with.'),
       irreversible: z.string().exactOptional().describe('Shell text that succeeds when a change that has failed cannot be put back.'),
+      indispensable: z
+        .strictObject({
+          unit: z.string().describe('The name of the unit.'),
+          condition: z.string().describe('Shell text that succeeds when it cannot be spared.'),
+        })
+        .exactOptional()
+        .describe('A change that has failed is not put back where that would restart a unit which cannot be spared.'),
       timeoutSeconds: z.number().describe('How long it may take.'),
       units: z.array(z.string()).exactOptional().describe('Units whose logs explain a failure.'),
       restarts: z.number().exactOptional().describe('The wait fails early when these units were restarted more often than this meanwhile.'),

@@ -1,5 +1,5 @@
 import semver from 'semver';
-import { quote, sh } from '../../base/quote.ts';
+import { quote, sh, type Shell } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import type { Component } from '../../components/component.ts';
 import { API_ENDPOINT_UNIT, ENDPOINT_IDENTITY, returnSeconds } from '../../components/api-endpoint.ts';
@@ -23,7 +23,7 @@ import type { Host } from '../../config/cluster.ts';
 import { reasonFor } from '../../engine/actions/index.ts';
 import { wantedDigest } from '../../engine/plan.ts';
 import { KEPT } from '../../engine/state.ts';
-import { stepId, waiting, type Desired } from '../../engine/step.ts';
+import { stepId, waiting, type Desired, type WaitAction } from '../../engine/step.ts';
 import { quorumOf } from '../../view/members.ts';
 import { runningOn } from '../../view/running.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
@@ -193,6 +193,7 @@ function gate(context: Context, host: Host, component: Component): Desired {
       kind: 'wait',
       ...(isControlPlane(host) && carriesApi(component) ? { before: `${CLUSTER} >${KNOWN}` } : {}),
       ...(convertsData(context, host, component) ? { irreversible: hasDataOf(versionsOn(context, host).etcd) } : {}),
+      ...(component === etcd ? holdsQuorum(context, host) : {}),
       condition: healthOf(context, host, component),
       timeoutSeconds: context.cluster.rollout.timeoutSeconds + noticeSeconds(context.cluster) + returnSeconds(context.cluster),
       units: [unitOf(component)],
@@ -202,6 +203,20 @@ function gate(context: Context, host: Host, component: Component): Desired {
     onlyIfAny: [unit],
     lane: 'rollout',
   };
+}
+
+/**
+ * Another member may be lost during the turn of this one, which then must not be restarted to be put back. Where none could be spared from the beginning,
+ * the change itself took the quorum away, and so may the way back.
+ */
+function holdsQuorum(context: Context, host: Host): Pick<WaitAction, 'indispensable'> {
+  const members = etcdMembers(context.cluster);
+  const quorum = quorumOf(members.length);
+  const others = members.filter(({ name }) => name !== host.name);
+  if (others.filter((other) => serves(context, other, unitOf(etcd))).length < quorum) return {};
+  const condition: Shell = `s_healthy() { ${etcdctlOfMember('"$1"')} --command-timeout=5s endpoint health </dev/null >/dev/null 2>&1; }
+${sh`[ "$(for s_url in ${others.map(etcdClientUrl)}; do ! s_healthy "$s_url" || echo; done | wc -l)" -lt ${quorum} ] && s_healthy ${etcdClientUrl(host)}`}`;
+  return { indispensable: { unit: unitOf(etcd), condition } };
 }
 
 /** Everything of these components but their start. */

@@ -1,6 +1,7 @@
 # Behind steps.sh, for steps that replace what serves: what they replace is kept until the last of them is done, and put back when one fails.
 # A script that nobody listens to any more goes on, and so do the programs that it starts; what fails to tell of itself is put back like anything
-# else that fails. With each change come `s_again`, which looks whether what was put back serves, and `s_irreversible`, whether it is too late for that.
+# else that fails. With each change come `s_again`, which looks whether what was put back serves, `s_irreversible`, whether it is too late for that, and
+# `s_indispensable`, whether something that is due to be restarted for it cannot be spared.
 #
 # `s_open INDEX CHANGE UNIT...` begins one, which is about these units.
 #
@@ -35,12 +36,15 @@ s_restarted() {
     grep -qwF "$s_u" "$KEPT/units" || [ "$(s_invocation "$s_u")" = "$s_was" ] || echo "$s_u"
   done <"$KEPT/running"
 }
+s_due() { cat "$KEPT/units"; s_restarted; }
+s_is_due() { s_due | grep -xF "$1" >/dev/null; }
 s_recall() {
   echo "$1" >>"$KEPT/done"
   awk -v id="$2" -v line="$NEVER $2" '$2 == id { line = $0 } END { print line }' "$RECORD" >>"$KEPT/record"
 }
 s_undo() {
   if s_irreversible; then s_report irreversible "$1"; return; fi
+  if s_indispensable; then s_report indispensable "$1"; return; fi
   while IFS= read -r s_p; do
     if [ -e "$KEPT/files$s_p" ] || [ -L "$KEPT/files$s_p" ]; then
       # A disk that is full may be why it failed, and still takes another name for a file.
@@ -50,7 +54,7 @@ s_undo() {
   cat "$KEPT/record" >>"$RECORD"
   s_is=untouched
   systemctl daemon-reload
-  s_units=$(cat "$KEPT/units"; s_restarted)
+  s_units=$(s_due)
   if [ -n "$s_units" ]; then
     echo "$s_units" | xargs systemctl restart --no-block
     s_again && s_is=serving || s_is=broken

@@ -197,6 +197,15 @@ describe('a change', () => {
     expect([failures[0]!.putBack, now()]).toEqual([putBack, left]);
   });
 
+  test.each([
+    ['stays where the way back would restart what cannot be spared', 'daemon.service', 'true', 'indispensable', AFTER],
+    ['is put back where that can be spared', 'daemon.service', 'false', 'broken', BEFORE],
+    ['is put back where that is left running', 'other.service', 'true', 'broken', BEFORE],
+  ])('%s', async (_, unit, condition, putBack, left) => {
+    const { failures } = await play(change('good too', { ...gate('false'), indispensable: { unit, condition } }));
+    expect([failures[0]!.putBack, now()]).toEqual([putBack, left]);
+  });
+
   test('is judged by what its gate had noted before anything was replaced', async () => {
     const noted = `${KEPT}/noted`;
     const last: Action = { ...gate(`[ "$(cat ${noted})" = good ]`), before: `cat ${inEtc('settings')} >${noted}` };

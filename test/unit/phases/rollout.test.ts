@@ -1,13 +1,15 @@
+import { spawnSync } from 'node:child_process';
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { join } from '../../../playbooks/join.ts';
 import { repair } from '../../../playbooks/repair.ts';
 import { planText } from '../../../src/cli/result/plan-text.ts';
 import { planDocument, planSchema } from '../../../src/verbs/plan-document.ts';
+import { etcdClientUrl } from '../../../src/components/topology.ts';
 import { turnsOf } from '../../../src/engine/turns.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
-import type { Step } from '../../../src/engine/step.ts';
+import type { Step, WaitAction } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { contextOf, stuck } from './context.ts';
@@ -152,6 +154,26 @@ describe('what serves', () => {
     const both = stepsOf(controlPlanes(FLAGS, { 'w-1': without }));
     expect(new Set(both.flatMap(({ host, change }) => (change === undefined ? [] : [host])))).toEqual(new Set(['cp-1', 'w-2']));
     expect(stuck(both)).toEqual([]);
+  });
+
+  const indispensable = (context: Context): WaitAction['indispensable'] =>
+    (stepsOf(context).find(({ id }) => id === 'cp-1/etcd/serves')!.action as WaitAction).indispensable;
+
+  test.each([
+    [['cp-1', 'w-1'], true],
+    [['cp-1', 'w-1', 'w-2'], false],
+    [['w-1', 'w-2'], false],
+    [[], false],
+  ])('is not put back while etcd has its quorum by this member: with %j healthy, %s', (healthy: string[], stays) => {
+    const context = controlPlanes(FLAGS);
+    const asked = context.cluster.hosts.filter(({ name }) => healthy.includes(name)).map((host) => `--endpoints=${etcdClientUrl(host)}`);
+    const etcdctl = `etcdctl() { case "$1" in ${['none', ...asked].join(' | ')}) ;; *) return 1 ;; esac; }\n`;
+    const { status } = spawnSync('sh', ['-c', etcdctl + indispensable(context)!.condition.replace(/\S+\/etcdctl/, 'etcdctl')]);
+    expect(status).toBe(stays ? 0 : 1);
+  });
+
+  test('is put back all the same where etcd could spare no member from the beginning', () => {
+    expect(indispensable(controlPlanes(FLAGS, { 'w-2': unit('etcd.service', 'failed') }))).toBeUndefined();
   });
 
   test('is told in the plan’s document', () => {
