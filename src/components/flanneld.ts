@@ -8,7 +8,7 @@ import { BIN, etcdClientUrl, etcdMembers, isNode, leasesInEtcd, nodeAddress, nod
 
 const CONFIG = '/etc/flannel';
 const KUBECONFIG = `${CONFIG}/kubeconfig`;
-const NETWORK = `${CONFIG}/net-conf.json`;
+export const NETWORK = `${CONFIG}/net-conf.json`;
 const CLEAR = `${CONFIG}/clear-other-backends`;
 
 /** Whether what pods send elsewhere gets the address of their node. */

@@ -4,9 +4,9 @@ import { scriptOf } from '../../base/scripts.ts';
 import { quote, sh, type Shell } from '../../base/quote.ts';
 import { cgroupDriver, containerd, containerdPlace } from '../../components/containerd.ts';
 import { declarations } from '../../components/declare.ts';
-import { flanneld } from '../../components/flanneld.ts';
+import { flanneld, NETWORK } from '../../components/flanneld.ts';
 import { KUBELET_IDENTITY, KUBELET_KUBECONFIG } from '../../components/kubelet.ts';
-import { BIN, isControlPlane } from '../../components/topology.ts';
+import { BIN, isControlPlane, leasesInEtcd } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { KEPT, OPT } from '../../engine/state.ts';
 import type { Desired } from '../../engine/step.ts';
@@ -49,7 +49,15 @@ export function nodeGate(context: Context, host: Host): Pick<Desired, 'summary' 
     action: {
       kind: 'wait',
       before: [ask, NOTE, ...trial.before].join('\n'),
-      condition: [HTTP_GET, ...units.map(running), ...answers, ask, asBefore, ...trial.condition].join('\n'),
+      condition: [
+        ...(leasesInEtcd(context.cluster) ? [STAYS_IN_ETCD] : []),
+        HTTP_GET,
+        ...units.map(running),
+        ...answers,
+        ask,
+        asBefore,
+        ...trial.condition,
+      ].join('\n'),
       timeoutSeconds: context.cluster.rollout.timeoutSeconds,
       units,
       restarts: RESTARTS,
@@ -58,6 +66,9 @@ export function nodeGate(context: Context, host: Host): Pick<Desired, 'summary' 
     change: nodeChange(host),
   };
 }
+
+/** Is read where the gate fails, in a turn that has replaced the settings of the pod network: flanneld takes them from etcd, whatever its file says. */
+const STAYS_IN_ETCD = sh`[ ! -e ${`${KEPT}/files${NETWORK}`} ] || echo ${'the new settings of the pod network stay in etcd, and flanneld goes on with them: to go back, apply the former ones, then systemctl restart flanneld here'}`;
 
 /** What was ready before the change, as lines of `s_seen`, and `well runtime` where a pod could be started. */
 const BEFORE = `${KEPT}/ready`;

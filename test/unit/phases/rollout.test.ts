@@ -377,6 +377,15 @@ What serves is changed in turns, each when all before it serve again:
     );
   });
 
+  test.each([
+    ['etcd', true],
+    ['kubernetes', false],
+  ])('tell, should they fail, whether the settings of the pod network stay: in the store %s, %s', (store, stay) => {
+    const withMtu = (mtu: number) => installed(contextOf(`  network: { flannel: { store: ${store}, mtu: ${mtu} } }`));
+    const { action } = stepsOf({ ...withMtu(1300).context, states: withMtu(1400).states }).find(({ id }) => id === 'w-1/ready/units')!;
+    expect((action as WaitAction).condition.includes('stay in etcd')).toBe(stay);
+  });
+
   test('have their turns for the members of etcd that flannel asks, when one joins', () => {
     const spec = '  network: { flannel: { store: etcd } }';
     const planes = (count: number) =>
