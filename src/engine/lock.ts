@@ -30,7 +30,7 @@ export interface HostLock {
 export interface Waiting {
   /** Is called once, when it begins. */
   onWait?(): void;
-  /** Ends it. */
+  /** Ends it, and the wait for a holder that is silent. */
   stop?: AbortSignal;
 }
 
@@ -89,8 +89,8 @@ export async function takeLock(runner: Runner, info: LockInfo, { onWait, stop }:
   let waits = 0;
   const answer = await new Promise<string>((resolve, reject) => {
     const onLine = (line: string): void => {
-      if (line !== 'waiting') return resolve(line);
-      if (waits++ === 0) onWait?.();
+      if (line !== 'waiting' && line !== 'silent') return resolve(line);
+      if (line === 'waiting' && waits++ === 0) onWait?.();
       if (stop?.aborted === true) session!.end();
       else session!.writeLine('beat');
     };

@@ -1,17 +1,24 @@
 # Behind heartbeat.sh: takes the host for one run, and keeps it while the operator is there. Prints `locked STAMP`, or `held` and who holds it. A holder that
 # was silent for SILENT seconds is probably gone, and waited for, GIVE_UP seconds at most. What a lost run may have left running is ended first; package
-# managers are waited for, ten minutes at most (then it prints `busy`): meanwhile it prints `waiting` again and again, and goes on when that is answered
-# (else it prints `lapsed`). The line `stop` has the run's scripts begin no further step.
+# managers are waited for, ten minutes at most (then it prints `busy`): meanwhile it prints `silent` or `waiting` again and again, and goes on when that is
+# answered (else it prints `lapsed`). The line `stop` has the run's scripts begin no further step.
 #
 # `s_stamp`, which prints the stamp, is defined ahead of it. ID is the run, and HOLDER says whose it is, for people. RUN and VAR are our directories.
 
 umask 077
 mkdir -p "$RUN/running" "$VAR/before" || exit 1
 exec 9>>"$RUN/lock" || exit 1
+answered() { echo "$1"; s_next_word >/dev/null; }
+outwait() {
+  until flock -w 1 9; do
+    [ $(($(date +%s) - now)) -lt "$GIVE_UP" ] || return 1
+    answered silent || { echo lapsed; exit 1; }
+  done
+}
 if ! flock -n 9; then
   now=$(date +%s)
   heard=$(stat -c %Y "$RUN/beat" 2>/dev/null || echo "$now")
-  [ $((now - heard)) -ge "$SILENT" ] && flock -w "$GIVE_UP" 9 || { printf 'held %s\n' "$(cat "$RUN/holder")"; exit 0; }
+  [ $((now - heard)) -ge "$SILENT" ] && outwait || { printf 'held %s\n' "$(cat "$RUN/holder")"; exit 0; }
 fi
 : >"$RUN/beat"
 printf '%s\n' "$HOLDER" >"$RUN/holder"
@@ -35,8 +42,7 @@ flock -w 5 8 || {
   deadline=$(($(date +%s) + 600))
   until flock -w 1 8; do
     [ "$(date +%s)" -lt "$deadline" ] || { leave; echo busy; exit 1; }
-    echo waiting
-    s_next_word >/dev/null || { leave; echo lapsed; exit 1; }
+    answered waiting || { leave; echo lapsed; exit 1; }
     : >"$RUN/beat"
   done
 }

@@ -28,6 +28,7 @@ const runner = {
   open(script: string, { onLine }: { onLine: (line: string) => void }) {
     const moved = script.replaceAll(RUN, join(root, 'run')).replaceAll(VAR, join(root, 'var')).replaceAll(INCOMING, join(root, 'incoming'));
     const child = spawn('sh', ['-c', moved.replace(/^GIVE_UP=.*/gm, 'GIVE_UP=0.1').replace('flock -w 5', 'flock -n')]);
+    child.stdin.on('error', () => {});
     createInterface({ input: child.stdout }).on('line', onLine);
     const done = new Promise<RunResult>((resolve) => child.on('close', (code) => resolve({ code: code ?? 255, stdout: '', stderr: '' })));
     return { done, writeLine: (line: string) => child.stdin.write(`${line}\n`), end: () => child.stdin.end() };
@@ -88,6 +89,34 @@ test('is lost when its script is ended on the host', async () => {
   while (lock.lost() === undefined) await delay(10);
   expect(lock.lost()).toMatchObject({ code: 'LOCK_LOST', message: expect.stringContaining('was ended there') });
   await lock.release();
+});
+
+describe('while a holder is silent', () => {
+  let holder: ChildProcess;
+  const waiting = (seconds: number): Runner => edited((script) => script.replace('outwait() {', `outwait() { GIVE_UP=${seconds}`));
+  beforeEach(async () => {
+    mkdirSync(join(root, 'run'));
+    writeFileSync(join(root, 'run/beat'), '');
+    utimesSync(join(root, 'run/beat'), 0, 0);
+    holder = spawn('flock', [join(root, 'run/lock'), 'sh', '-c', 'echo; cat']);
+    await once(holder.stdout!, 'data');
+  });
+  afterEach(() => void holder.stdin!.end());
+
+  test('the lock is taken when he is gone', async () => {
+    const taking = takeLock(waiting(60), info);
+    await delay(1500);
+    holder.stdin!.end();
+    await (await taking).release();
+  });
+
+  test('an interrupt ends the wait', async () => {
+    await expect(takeLock(waiting(60), info, { stop: AbortSignal.abort() })).rejects.toMatchObject({ code: 'ABORTED' });
+  });
+
+  test('for too long, the host is his', async () => {
+    await expect(takeLock(waiting(2), info)).rejects.toMatchObject({ code: 'LOCKED' });
+  });
 });
 
 describe('while the package manager of an earlier run is at work', () => {
