@@ -2,7 +2,7 @@ import type { AnyAuthMethod, AuthenticationType, Client, Prompt } from 'ssh2';
 import type { SlipwayError } from '../base/errors.ts';
 import type { Asker } from './asker.ts';
 import { identities } from './identities.ts';
-import type { Verdict } from './password-trials.ts';
+import type { AwaitedVerdict } from './password-trials.ts';
 import type { Target } from './target.ts';
 
 export interface Authentication {
@@ -43,7 +43,7 @@ function onRefusal(client: Client, listener: (refusal: Refusal) => void): void {
 const passwordPrompt = /^(?:\S+'s |(?:unix|ldap|login) |enter (?:your )?)?password(?: for \S+)?:?$/i;
 
 /** Keys first, then a password if the server takes one and somebody can be asked. Each is tried once: hosts lock accounts out. */
-export async function authentication(target: Target, asker: Asker, verdict: Promise<Verdict>): Promise<Authentication> {
+export async function authentication(target: Target, asker: Asker, { verdict, tell }: AwaitedVerdict): Promise<Authentication> {
   const keys = await identities(target, asker);
   const username = target.user;
   const tried = new Set<string>();
@@ -65,6 +65,7 @@ export async function authentication(target: Target, asker: Asker, verdict: Prom
   const method = async (left: AuthenticationType[] | null, partial: boolean): Promise<AnyAuthMethod | false> => {
     const untried = (name: string): boolean => !tried.has(name) && (left === null || left.includes(name as AuthenticationType));
     if (keys.failure() !== undefined) return false;
+    if (passwordTried && partial) tell('accepted');
     // One at a time: after the right key the server may want something else, and would count every further one as a failure.
     if (agents.length > 0 && (left?.includes('publickey') ?? true)) return { type: 'agent', username, agent: agents.shift()! };
     if (left === null && !tried.has('none')) return none();
@@ -97,6 +98,8 @@ export async function authentication(target: Target, asker: Asker, verdict: Prom
       for (const prompt of prompts.map((one) => one.prompt.trim())) {
         // Who has had the password and asks again wants something else.
         const wanted = !passwordTried && passwordPrompt.test(prompt);
+        // Whatever becomes of the login now may be due to that.
+        if (passwordTried) tell('unknown');
         const subject = `${username}@${target.name} ${prompt}`;
         const answer = wanted ? await password() : await asker.secret({ kind: 'answer', subject, host: target.name });
         if (answer === undefined) {

@@ -78,11 +78,12 @@ function authRefused(target: Target, auth: Authentication | undefined, cause: un
   if (auth?.withheld() === true) {
     return passwordWithheld(target.name, { message: `${login} refused the login (${offered}), and is sent no password`, cause });
   }
-  const password = auth?.passwordTried() === true ? '; the password was refused' : '';
+  const password = auth?.passwordTried() === true && auth.unanswered().length === 0 ? '; the password was refused' : '';
   const asked =
     auth
       ?.unanswered()
-      .map((prompt) => `; nobody could answer "${prompt}"`)
+      // What follows "Password:" would be hidden as one.
+      .map((prompt) => `; nobody could answer "${prompt.replace(/:$/, '')}"`)
       .join('') ?? '';
   const accepted = auth !== undefined && auth.accepted().length > 0 ? `; the server accepts: ${auth.accepted().join(', ')}` : '';
   const hungUp = isTooMany(cause) ? '; it hung up: Too many authentication failures' : '';

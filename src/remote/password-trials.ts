@@ -43,7 +43,12 @@ const isLost = ({ isAccepted, refusedBy }: Trial): boolean => !isAccepted && ref
 export const userOf = ({ subject, host }: SecretQuestion): string => subject.slice(0, -`@${host}`.length);
 
 /** A verdict that is to come; the first that is told counts. */
-export function awaitedVerdict(): { verdict: Promise<Verdict>; tell: (verdict: Verdict) => void } {
+export interface AwaitedVerdict {
+  verdict: Promise<Verdict>;
+  tell: (verdict: Verdict) => void;
+}
+
+export function awaitedVerdict(): AwaitedVerdict {
   let tell!: (verdict: Verdict) => void;
   const verdict = new Promise<Verdict>((resolve) => (tell = resolve));
   return { verdict, tell };

@@ -106,7 +106,7 @@ async function dialOnce(target: Target, options: DialOptions, progress: { handsh
       return Promise.race([asking, failed]).finally(() => stream.destroy());
     };
     const hostKey = await hostKeyCheck(target, { confirm: asker.hostKey, warn: options.warn, certificate });
-    const auth = await authentication(target, asker, password.verdict);
+    const auth = await authentication(target, asker, password);
     const sock = await open();
     const ssh = new NodeSSH();
     let verifiedKey: Buffer | undefined;

@@ -193,7 +193,7 @@ async function goOnWith(kept: Kept, { person, say }: { person: Person; say: Wiza
 
 /** What was typed, for the command that goes on, where hosts have the names of the file: each gets what has let us in there, and no more. */
 function handedOn(confidence: Confidence, draft: Known, io: Io): Io['confided'] {
-  if (confidence.secrets.size === 0) return undefined;
+  if ([...confidence.secrets.values()].every((secret) => secret === undefined)) return undefined;
   const keys = new Map(draftCluster(draft).cluster.hosts.map(({ name }, i) => [name, keyOf(draft.answers.hosts[i]!)]));
   return ({ kind, subject, host }) => {
     // A jump host has none.

@@ -378,8 +378,15 @@ describe('a login that asks for more than the password', () => {
   test('is told nothing where the environment has only the password, and the refusal says what was asked', async () => {
     const server = await serverWith({ methods: ['keyboard-interactive'], questions: { [code]: '123456', 'Password: ': 'hunter2' } });
     const error = await refusal(server.target(), { prompts: fromEnvironment({ SLIPWAY_SSH_PASSWORD: 'hunter2' }) });
-    expect(error.message).toContain(`nobody could answer "${code.trim()}"`);
+    expect(error.message).toContain(`nobody could answer "${code.replace(': ', '')}"`);
     expect(server.credentials).toEqual([]);
+  });
+
+  test('does not count against the password where the second question has no answer', async () => {
+    const server = await serverWith({ methods: ['keyboard-interactive'], questions: { 'Password: ': 'hunter2', [code]: '123456' } });
+    const prompts = fromEnvironment({ SLIPWAY_SSH_PASSWORD: 'hunter2' });
+    for (const name of 'abcd')
+      expect((await refusal(server.target({ name }), { prompts })).message).toMatch(/offered: \S+; nobody could answer/);
   });
 });
 
