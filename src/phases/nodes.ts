@@ -75,8 +75,8 @@ function hasLostItsSettings(context: Context): (host: Host) => boolean {
   return (host) => {
     if (registered === undefined) return false;
     const node = registered.get(host.name);
-    // A kubelet that is down registers its node when it is started.
-    if (node === undefined) return isLoaded(context, host, 'kubelet.service');
+    // A kubelet that is down registers its node when it is started again; one that never ran has lost nothing.
+    if (node === undefined) return unitStep(host, kubelet) in stateOf(context, host).recorded;
     const [has, wanted] = [keysOf(node), keysOf(settingsOf(host))];
     return wanted.some((key) => !has.includes(key)) && (registersAgain(host) || node.ours.join(' ') === wanted.join(' '));
   };

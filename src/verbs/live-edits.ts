@@ -7,6 +7,7 @@ import { isOfOtherBytes } from '../engine/actions/file.ts';
 import type { Ended } from '../engine/phase.ts';
 import type { Step } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from '../phases/context/context.ts';
+import { foreignUnits } from '../phases/foreign/units.ts';
 import { restarts, serves } from '../phases/rollout/turn.ts';
 import { installOn } from '../phases/steps/install.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -32,8 +33,9 @@ function editedUnits(context: Context, host: Host, steps: readonly Step[]): { un
     action.kind === 'file' && isOfOtherBytes(action, stateOf(context, host)) ? [action.path] : [],
   );
   if (written.length === 0) return [];
+  const stopped = foreignUnits(context, host);
   return declarations(context, host).flatMap(({ component, declaration: { unit, files = [] } }) => {
-    if (unit === undefined || !serves(context, host, unit.name)) return [];
+    if (unit === undefined || !serves(context, host, unit.name) || stopped.includes(unit.name)) return [];
     const installation = installOn(context, host, component)[0]!;
     if (restarts(context, installation) && steps.some(({ id }) => id === installation.start!.id)) return [];
     const read = [unit.path, ...files.filter(({ reloaded }) => !reloaded).map(({ path }) => path)];

@@ -223,6 +223,12 @@ describe('drift', () => {
       expect(summaries({ ...gone, 'w-2': unit('kubelet.service', { active: 'inactive' }) })).toContain('set labels and taints of w-2');
     });
 
+    test('is not the labels of a host whose join has not got to its kubelet', () => {
+      expect(summaries({ 'cp-1': lacking(/.* w-2 .*/g), 'w-2': (state) => ({ ...state, recorded: {} }) })).not.toContain(
+        'set labels and taints of w-2',
+      );
+    });
+
     test('is a label that was taken away, and not one that was never set', () => {
       const context = cluster({
         hosts: { 'cp-1': told('nodes', (text) => `${text.replace(/(label w-.|ours w-1) .*/g, '')}\nready w-1 True\nready w-2 True`) },
