@@ -70,7 +70,7 @@ wait`;
       'X/etcd/promote-X',
       'X/flannel-store/users',
       'X/kube-apiserver/serves',
-      'X/nodes/X/again',
+      'X/nodes/X',
       'X/ready/units',
       'X/remove/etcd-user-X',
       'X/remove/node-X',
