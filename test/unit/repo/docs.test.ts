@@ -74,7 +74,7 @@ test('docs/unattended.md has every environment variable that is read, and no oth
   const sources = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
   const read = sources.flatMap((name) => [
     ...readFileSync(join(root, 'src', name), 'utf8').matchAll(
-      /\b(?:env|environment|secrets)\['([A-Z_]+)'\]|'(SLIPWAY_\w+(?:PASSWORD|PASSPHRASE(?:_FILE)?))'/g,
+      /\b(?:env|environment|secrets)\['([A-Z_]+)'\]|'(SLIPWAY_\w+(?:PASSWORD|PASSPHRASE(?:_FILE)?)|XDG_\w+)'/g,
     ),
   ]);
   const names = new Set(read.map(([, variable, secret]) => variable ?? secret!));

@@ -151,7 +151,9 @@ test('the node of a host that a limit leaves unread is no stranger, though the f
   const { name, ...last } = all.cluster.hosts.at(-1)!;
   const { [name]: _, ...facts } = all.facts;
   const hosts = [...all.cluster.hosts.slice(0, -1), { ...last, name: last.address, named: false }];
-  const context = { ...all, cluster: { ...all.cluster, hosts }, facts, nodeNames: { [last.address]: name } };
+  // Its certificates would tell the name too.
+  const inventory = { ...all.inventory, certificates: {} };
+  const context = { ...all, cluster: { ...all.cluster, hosts }, facts, inventory, nodeNames: { [last.address]: name } };
   const isStranger = async (known: Context): Promise<boolean> =>
     JSON.stringify(await verify(opened(known, { nodes: all.states['cp-1']!.probes[NODES_PROBE.name]! }), { deep: false })).includes(
       'not in the cluster file',
