@@ -8,7 +8,8 @@ const CONTAINER = `docker image inspect own >/dev/null 2>&1 || tar -chf - -C / b
 docker rm -f own >/dev/null 2>&1 || :
 docker run -d --name own own /bin/sleep infinity >/dev/null`;
 
-const RULES = `iptables-save | sed 's/ \\[[0-9:]*\\]//' | grep -v '^[#*]'; systemctl is-active docker containerd`;
+/** Without policies that accept: a table has them from its first use on. */
+const RULES = `iptables-save | sed 's/ \\[[0-9:]*\\]//' | grep -v -e '^[#*]' -e '^:.* ACCEPT$'; systemctl is-active docker containerd`;
 
 /** The same processes as before: nothing was restarted. */
 const PROCESSES = `systemctl show -P MainPID docker containerd; docker inspect own --format '{{.State.Running}} {{.State.Pid}}'`;
