@@ -39,6 +39,9 @@ const PATIENCE_MS = 300_000;
 /** Archives that a host could not take from another one, after which it does not ask him again. */
 const MOST_FAILURES = 2;
 
+/** Givers that have failed a host, after which it asks nobody; and hosts that a giver has failed, after which nobody asks him. */
+const MOST_PEERS = 3;
+
 /** A link is slow when it does not take so many bytes within so many milliseconds: buffers on the way swallow half of them. */
 const measured = { bytes: 16 << 20, ms: 500 };
 
@@ -102,16 +105,7 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
   const receiving = new Map<string, Transfer>();
   /** What a host was told last: when it asks for the same again, that was no good. */
   const told = new Map<string, { sha256: string; giver: string }>();
-  /** By host and giver: what he was of no use for. One archive may fail on a busy host, and all do behind a firewall. */
-  const failures = new Map<string, Set<string>>();
-  const isUseless = (host: string, giver: string, sha256: string): boolean => {
-    const failed = failures.get(`${host} ${giver}`);
-    return failed !== undefined && (failed.has(sha256) || failed.size >= MOST_FAILURES);
-  };
-  const fail = (host: string, giver: string, sha256: string): void => {
-    const pair = `${host} ${giver}`;
-    failures.set(pair, (failures.get(pair) ?? new Set()).add(sha256));
-  };
+  const { fail, isUseless } = failures();
   /** What was sent to whom: nobody is sent the same twice. */
   const sent = new Set<string>();
   /** The first host that wanted something: by it the link is measured. */
@@ -235,6 +229,29 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
       const ended = Promise.all(sessions.map(({ done }) => done.catch(() => undefined)));
       await Promise.race([ended, delay(OPENING_MS, undefined, { ref: false })]);
     },
+  };
+}
+
+interface Failures {
+  fail: (host: string, giver: string, sha256: string) => void;
+  isUseless: (host: string, giver: string, sha256: string) => boolean;
+}
+
+/** Who was of no use to whom. One archive may fail on a busy host; behind a firewall all do, with every giver, and each attempt costs seconds. */
+function failures(): Failures {
+  const [archives, givers, takers] = [new Map<string, Set<string>>(), new Map<string, Set<string>>(), new Map<string, Set<string>>()];
+  const add = (sets: typeof archives, key: string, one: string): unknown => sets.set(key, (sets.get(key) ?? new Set()).add(one));
+  const sizeOf = (sets: typeof archives, key: string): number => sets.get(key)?.size ?? 0;
+  return {
+    fail(host, giver, sha256) {
+      add(archives, `${host} ${giver}`, sha256);
+      add(givers, host, giver);
+      add(takers, giver, host);
+    },
+    isUseless: (host, giver, sha256) =>
+      archives.get(`${host} ${giver}`)?.has(sha256) === true ||
+      sizeOf(archives, `${host} ${giver}`) >= MOST_FAILURES ||
+      Math.max(sizeOf(givers, host), sizeOf(takers, giver)) >= MOST_PEERS,
   };
 }
 

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { createRelay } from '../../../src/engine/relay.ts';
+import type { Runner } from '../../../src/remote/runner.ts';
 
 let root: string;
 beforeEach(() => {
@@ -41,4 +42,31 @@ test('a host waits for another one as long as that takes more of the archive, an
   waiting.resume();
   await supplied;
   slow.destroy();
+});
+
+test('where no host reaches another one, each tries a few givers, and each giver is tried by a few', async () => {
+  const path = join(root, 'archive');
+  writeFileSync(path, 'bytes');
+  const delivery = { name: 'kubelet', version: '1', digest: '', size: 5, sha256: '', compression: 'gzip', path } as const;
+  const open: Runner['open'] = (_script, { onLine }) => {
+    onLine('giving 1');
+    return { writeLine() {}, end() {}, done: new Promise(() => {}) };
+  };
+  const relay = createRelay(
+    { isSlow: true, authorityPem: '', identity: async (address) => ({ address, from: [], certificatePem: '', keyPem: '' }) },
+    async () => ({ open }) as Runner,
+  );
+  const attempts: [host: string, giver: string][] = [];
+  for (const host of 'abcdefghijkl') {
+    const stdin = new PassThrough();
+    for (;;) {
+      await relay.supply(host, delivery, { stdin, onSent: () => {} });
+      const answer = String(stdin.read());
+      if (answer.startsWith('here')) break;
+      attempts.push([host, answer[0]!]);
+    }
+    relay.arrived(host, delivery);
+  }
+  const most = (side: 0 | 1): number => Math.max(...attempts.map((one) => attempts.filter((other) => other[side] === one[side]).length));
+  expect([most(0), most(1)]).toEqual([3, 3]);
 });
