@@ -106,7 +106,9 @@ test('what is refused while another run is at work on a host is refused for that
     },
   });
   const other = await takeLock(hosts['a']!, { ...lock, operator: 'you@there' });
-  await expect(runPipeline(refusing).finally(() => other.release())).rejects.toThrow('somebody else is at work on a: you@there');
+  await expect(runPipeline(refusing).finally(() => other.release())).rejects.toThrow(
+    `somebody else is at work on a: you@there runs "${lock.verb}" since ${lock.since}`,
+  );
   await expect(runPipeline(refusing)).rejects.toBe(refused);
 });
 

@@ -1,6 +1,10 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import type { Artefact, Lock } from '../../../src/artifacts/types.ts';
-import { isEtcdAhead, refuseOutdatedLock } from '../../../src/verbs/guards/lock.ts';
+import { compareLock, isEtcdAhead, refuseOutdatedLock } from '../../../src/verbs/guards/lock.ts';
+import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { contextOf } from '../phases/context.ts';
 
 const artefact = (name: string, version: string, arch: Artefact['arch'] = 'amd64'): Artefact => ({ name, version, arch, files: [name] });
@@ -20,6 +24,17 @@ test('a lock of other versions is refused, with those that it has', () => {
       message: 'cluster.lock is for other versions: it has kubelet 1.34.4, not 1.36.3',
     }),
   );
+});
+
+test('so is a run that would install others, unless it is an upgrade', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'slipway-lock-'));
+  const artifacts = lock.artifacts.map((locked) => ({ ...locked, files: { [locked.name]: '0'.repeat(64) } }));
+  await writeFile(join(directory, 'cluster.lock'), JSON.stringify({ ...lock, artifacts }));
+  const store = { compare: async () => [] } as unknown as OpenCluster['store'];
+  const open = { file: join(directory, 'cluster.yaml'), store };
+  await expect(compareLock(contextOf(), open)).rejects.toMatchObject({ code: 'ARTIFACT_LOCK_OUTDATED' });
+  await expect(compareLock({ ...contextOf(), upgrading: { back: false } }, open)).resolves.toEqual([]);
+  await rm(directory, { recursive: true });
 });
 
 test('what it knows in no version, or for no such processor, is not its business', () => {
