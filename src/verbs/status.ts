@@ -132,6 +132,7 @@ function problemsOf(
   { context, problem, answers }: { context: Context; problem: SlipwayError | undefined; answers: readonly Answer[] },
 ): Problem[] {
   const { hosts, versions, backups } = known;
+  const stopped = backups ? backupsFrom(context).stopped : [];
   const silent = hosts.flatMap(({ name, error }): Problem[] =>
     error === undefined
       ? []
@@ -172,6 +173,8 @@ function problemsOf(
         ]
       : []),
     ...(backups?.failed ? [warned([backups.failed.host], 'the last scheduled backup failed', 'slipway verify tells more')] : []),
+    // The other members leave the backup to one whose etcd answers.
+    ...(stopped.length > 0 ? [warned(stopped, 'the timer of its backups does not run', 'slipway apply')] : []),
   ];
 }
 

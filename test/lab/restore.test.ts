@@ -61,13 +61,20 @@ describe('a cluster that lost hosts for good', () => {
     await writeFile(clusterFile, text);
     await lab.ok('apply', '--yes');
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
-    await expect(lab.on('cp-1', 'systemctl start slipway-backup')).rejects.toThrow();
-    expect((await lab.ok('status')).stdout).toMatch(/cp-1: the backup of \d+ s ago failed: \/srv\/backup is not there/);
+    await expect(lab.on('cp-1', 'systemctl stop slipway-backup.timer; systemctl start slipway-backup')).rejects.toThrow();
+    const { stdout } = await lab.ok('status');
+    expect(stdout).toMatch(/cp-1: the backup of \d+ s ago failed: \/srv\/backup is not there/);
+    expect(stdout).toContain('cp-1: the timer of its backups does not run');
+    await lab.on('cp-1', 'systemctl start slipway-backup.timer');
     await lab.kubectl('create secret generic hidden --from-literal=word=found');
-    const others = ['good', '20200101T030000Z-00000000'].map((rest) => `/srv/backup/${lab.name}-scheduled-${rest}.backup`).join(' ');
+    // The id outlives the data, where a cluster is installed anew.
+    const id = await lab.on('cp-1', 'head -c 8 /var/lib/slipway/cluster-id');
+    const others = ['good', `20200101T030000Z-${id}`].map((rest) => `/srv/backup/${lab.name}-scheduled-${rest}.backup`).join(' ');
     await lab.on('cp-1', `mkdir /srv/disk && ln -s disk /srv/backup && touch ${others}`);
     await lab.on('cp-1', `systemctl start slipway-backup && systemctl start slipway-backup && rm ${others}`);
     expect((await lab.ok('status')).stdout).toMatch(/^Last scheduled backup: \d+ s ago, \/srv\/backup\/.*-scheduled-.*\.backup on cp-1$/m);
+    const uid = await lab.kubectl('get namespace kube-system -o jsonpath={.metadata.uid}');
+    expect(await lab.on('cp-1', 'ls /srv/backup/')).toContain(`Z-${uid.slice(0, 8)}.backup`);
     // The newest one alone, and nothing of it in the clear.
     expect(await lab.on('cp-1', 'ls -A /srv/backup/ | wc -l; ls /var/lib/etcd | grep -v before-restore-')).toBe('1\nmember');
   });
