@@ -48,8 +48,8 @@ test('where no host reaches another one, each tries a few givers, and each giver
   const path = join(root, 'archive');
   writeFileSync(path, 'bytes');
   const delivery = { name: 'kubelet', version: '1', digest: '', size: 5, sha256: '', compression: 'gzip', path } as const;
-  const open: Runner['open'] = (_script, { onLine }) => {
-    onLine('giving 1');
+  const open: Runner['open'] = (_script, options) => {
+    options?.onLine?.('giving 1');
     return { writeLine() {}, end() {}, done: new Promise(() => {}) };
   };
   const relay = createRelay(

@@ -33,7 +33,7 @@ test('so is a run that would install others, unless it is an upgrade', async () 
   const store = { compare: async () => [] } as unknown as OpenCluster['store'];
   const open = { file: join(directory, 'cluster.yaml'), store };
   await expect(compareLock(contextOf(), open)).rejects.toMatchObject({ code: 'ARTIFACT_LOCK_OUTDATED' });
-  await expect(compareLock({ ...contextOf(), upgrading: { back: false } }, open)).resolves.toEqual([]);
+  await expect(compareLock({ ...contextOf(), upgrading: { force: false, timeout: 1 } }, open)).resolves.toEqual([]);
   await rm(directory, { recursive: true });
 });
 
