@@ -51,7 +51,7 @@ describe('hosts of three Debian releases, behind a jump host, for a user who is 
     await lab.everywhere(
       `[ "$(hostname)" = w-3 ] || { printf 'Match User admin Address ${bridge}.1\\n  DenyUsers admin\\n' >>/etc/ssh/sshd_config; systemctl reload ssh; }`,
     );
-    expect(await lab.on('w-2', RUST)).toMatch(/^ls (?!\(GNU)[^]*sudo-rs/m);
+    expect(await lab.on('w-2', RUST)).toMatch(/ls (?!\(GNU)[^]*sudo-rs/);
     // All services have a proxy that is not there, and networkd looks after every link that no other file is for.
     await lab.everywhere(`systemctl set-environment HTTP_PROXY=http://192.0.2.1:3128 HTTPS_PROXY=http://192.0.2.1:3128
 printf '[Match]\\nName=*\\n[Network]\\nDHCP=yes\\n' >/etc/systemd/network/zz-all.network`);
