@@ -4,7 +4,7 @@ import { mkdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { codeOf, SlipwayError, messageOf } from '../base/errors.ts';
+import { isCode, SlipwayError, messageOf } from '../base/errors.ts';
 import { syncFile } from '../base/files.ts';
 import { bundleBytes, bundleInvalid, checkEveryByte, memberRange, readContents, type Contents, type ReadOptions } from './bundle-file.ts';
 import { isRead, makeCache, rememberRead } from './cache.ts';
@@ -172,7 +172,7 @@ function memberOf({ name, version, arch }: Pick<LockedArtefact, 'name' | 'versio
 }
 
 function unwritable(path: string, error: unknown): unknown {
-  if (!['ENOSPC', 'EDQUOT', 'EACCES', 'EPERM', 'EROFS', 'ENOENT', 'ENOTDIR', 'EISDIR'].includes(codeOf(error) ?? '')) return error;
+  if (!isCode(error, 'ENOSPC', 'EDQUOT', 'EACCES', 'EPERM', 'EROFS', 'ENOENT', 'ENOTDIR', 'EISDIR')) return error;
   return new SlipwayError(`The bundle ${path} cannot be written: ${messageOf(error)}`, {
     code: 'ARTIFACT_BUNDLE_UNWRITABLE',
     category: 'failed',

@@ -4,7 +4,7 @@ import { open } from 'node:fs/promises';
 import type { Writable } from 'node:stream';
 import { dirname } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
-import { codeOf, SlipwayError, messageOf } from '../base/errors.ts';
+import { isCode, SlipwayError, messageOf } from '../base/errors.ts';
 import { syncDirectory } from '../base/files.ts';
 
 export async function sha256OfFile(path: string, signal?: AbortSignal): Promise<string> {
@@ -26,7 +26,7 @@ export async function writeFileDurably(path: string, text: string): Promise<void
 
 /** Whether our own disk refused: full, read-only, broken, not ours. */
 export function isDiskError(error: unknown): boolean {
-  return ['ENOSPC', 'EDQUOT', 'EACCES', 'EPERM', 'EROFS', 'ENOTDIR', 'EIO'].includes(codeOf(error) ?? '');
+  return isCode(error, 'ENOSPC', 'EDQUOT', 'EACCES', 'EPERM', 'EROFS', 'ENOTDIR', 'EIO');
 }
 
 /** Turns what the file system refuses into ARTIFACT_CACHE_UNUSABLE (failed). */

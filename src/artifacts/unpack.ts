@@ -4,7 +4,7 @@ import { Transform } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
 import { ExecaError, execa } from 'execa';
-import { codeOf, isSlipwayError } from '../base/errors.ts';
+import { isCode, isSlipwayError } from '../base/errors.ts';
 import { unlessMissing } from '../base/files.ts';
 import { programMissing } from './archive.ts';
 import { isDiskError } from './files.ts';
@@ -78,7 +78,7 @@ function explained(error: unknown): unknown {
 /** Whether somebody only stopped because the next in the row did; that one says why. */
 function isHangUp(error: unknown): boolean {
   const signal = typeof error === 'object' && error !== null && 'signal' in error ? error.signal : undefined;
-  return signal === 'SIGPIPE' || ['EPIPE', 'ERR_STREAM_PREMATURE_CLOSE'].includes(codeOf(error) ?? '');
+  return signal === 'SIGPIPE' || isCode(error, 'EPIPE', 'ERR_STREAM_PREMATURE_CLOSE');
 }
 
 function limited(limit: number): Transform {

@@ -128,6 +128,11 @@ export function codeOf(error: unknown): string | undefined {
   return typeof error === 'object' && error !== null && 'code' in error && typeof error.code === 'string' ? error.code : undefined;
 }
 
+/** Whether anything thrown has one of these codes. */
+export function isCode(error: unknown, ...codes: string[]): boolean {
+  return codes.includes(codeOf(error) ?? '');
+}
+
 /** The text of anything thrown. */
 export function messageOf(error: unknown): string {
   if (isSystemError(error)) return refusals[error.code]!;

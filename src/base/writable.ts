@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { access, constants, lstat, open, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { codeOf } from './errors.ts';
+import { isCode } from './errors.ts';
 import { unlessMissing } from './files.ts';
 
 /** Tries whether a file could be replaced by a new one that takes its name, and changes nothing. Throws the reason when not. */
@@ -18,7 +18,7 @@ export async function tryReplacing(path: string): Promise<void> {
     await access(file, constants.W_OK);
   } catch (error) {
     // A file that is only closed to its owner can be replaced all the same; an immutable one cannot.
-    if (!['ENOENT', 'EACCES'].includes(codeOf(error) ?? '')) throw error;
+    if (!isCode(error, 'ENOENT', 'EACCES')) throw error;
   }
 }
 

@@ -1,5 +1,5 @@
 import { rmdir } from 'node:fs/promises';
-import { codeOf } from '../base/errors.ts';
+import { isCode } from '../base/errors.ts';
 import { count } from '../base/words.ts';
 import { removeFiles } from './files.ts';
 import { removeTree } from './fs.ts';
@@ -54,6 +54,6 @@ async function removeIfEmpty(directory: string): Promise<void> {
   try {
     await rmdir(directory);
   } catch (error) {
-    if (!['ENOENT', 'ENOTEMPTY'].includes(codeOf(error) ?? '')) throw error;
+    if (!isCode(error, 'ENOENT', 'ENOTEMPTY')) throw error;
   }
 }

@@ -2,7 +2,7 @@ import { cp, mkdir, readdir, readFile, rm, rmdir, writeFile } from 'node:fs/prom
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { sha256Of } from '../base/digest.ts';
-import { codeOf, SlipwayError } from '../base/errors.ts';
+import { isCode, SlipwayError } from '../base/errors.ts';
 import { loadCluster } from '../config/load.ts';
 import { clusterFile } from './layout.ts';
 import { labRoot } from './paths.ts';
@@ -65,7 +65,7 @@ export async function removeFiles(record: LabRecord): Promise<void> {
   try {
     await rmdir(record.directory);
   } catch (error) {
-    if (!['ENOENT', 'ENOTEMPTY'].includes(codeOf(error) ?? '')) throw error;
+    if (!isCode(error, 'ENOENT', 'ENOTEMPTY')) throw error;
   }
 }
 
@@ -74,7 +74,7 @@ async function digest(file: string): Promise<string | undefined> {
   try {
     return sha256Of(await readFile(file));
   } catch (error) {
-    if (['ENOENT', 'EISDIR'].includes(codeOf(error) ?? '')) return undefined;
+    if (isCode(error, 'ENOENT', 'EISDIR')) return undefined;
     throw error;
   }
 }

@@ -37,8 +37,3 @@ export function passwordExpired(target: Target): SlipwayError {
     hint: `Log in once with ssh ${target.user}@${target.address} and choose a new one.`,
   });
 }
-
-/** Whether it is a system error with one of these codes. */
-export function isCode(error: unknown, ...codes: string[]): boolean {
-  return typeof error === 'object' && error !== null && 'code' in error && codes.includes(String(error.code));
-}

@@ -1,6 +1,6 @@
-import { isSlipwayError, messageOf, type SlipwayError } from '../base/errors.ts';
+import { isCode, isSlipwayError, messageOf, type SlipwayError } from '../base/errors.ts';
 import type { Authentication } from './authentication.ts';
-import { isCode, passwordWithheld, remoteError } from './errors.ts';
+import { passwordWithheld, remoteError } from './errors.ts';
 import type { Target } from './target.ts';
 
 const networkHints: Record<string, string> = {

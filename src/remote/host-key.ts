@@ -1,9 +1,9 @@
 import { appendFile, mkdir, readFile, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { quote } from '../base/quote.ts';
-import { messageOf, type SlipwayError } from '../base/errors.ts';
+import { isCode, messageOf, type SlipwayError } from '../base/errors.ts';
 import { usualAlgorithms } from './algorithms.ts';
-import { isCode, remoteError } from './errors.ts';
+import { remoteError } from './errors.ts';
 import { parseCertificate } from './host-certificate.ts';
 import {
   authoritiesFor,

@@ -1,9 +1,9 @@
 import { createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import ssh2, { type ParsedKey, type SigningRequestOptions } from 'ssh2';
-import { messageOf, type SlipwayError } from '../base/errors.ts';
+import { isCode, messageOf, type SlipwayError } from '../base/errors.ts';
 import type { Asker } from './asker.ts';
-import { isCode, remoteError } from './errors.ts';
+import { remoteError } from './errors.ts';
 import type { Target } from './target.ts';
 
 /** A key to offer: what is public, who can sign with it, and how to name it in a message. */

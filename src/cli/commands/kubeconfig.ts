@@ -2,7 +2,7 @@ import { mkdir, readFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
-import { isSlipwayError, messageOf, SlipwayError } from '../../base/errors.ts';
+import { isCode, isSlipwayError, messageOf, SlipwayError } from '../../base/errors.ts';
 import { clusterAdmins } from '../../components/groups.ts';
 import { clientCertificate } from '../../components/kubernetes-client.ts';
 import { API_PORT, controlPlanes } from '../../components/topology.ts';
@@ -117,7 +117,7 @@ async function textOf(file: string): Promise<string | undefined> {
   try {
     return await readFile(file, 'utf8');
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    if (isCode(error, 'ENOENT')) return undefined;
     throw notWritten(file, error);
   }
 }
