@@ -22,6 +22,7 @@ export const coredns: Component = {
     const anyHears = deaf.length < known.length;
     const avoided = anyHears ? deaf : [];
     const able = nodes.filter((node) => !avoided.includes(node) && nodeTaints(node).every(isTolerated));
+    const apart = replicas > 1 && replicas <= able.length;
     const configuration = {
       clusterDomain: cluster.network.clusterDomain,
       corefile,
@@ -44,7 +45,9 @@ export const coredns: Component = {
             // One pod serves until its successor does.
             maxUnavailable: replicas > 1 ? 1 : 0,
             avoided: avoided.map(({ name }) => name),
-            apart: replicas > 1 && replicas <= able.length,
+            apart,
+            // One that is evicted waits for a node without any, as a cordoned one is: a budget that waits for it would hold the next node up for ever.
+            evictable: apart ? replicas - 1 : 1,
           },
         },
       ],

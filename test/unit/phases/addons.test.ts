@@ -69,6 +69,12 @@ describe('CoreDNS', () => {
     expect(rendered('', { only: ['cp-1'] }).replicas).toBe(1);
   });
 
+  test('lets all but one be taken away where they must be apart, since no other node may have them then', () => {
+    expect(rendered('  addons: { coredns: { replicas: 3 } }')).toMatchObject({ spread: 'DoNotSchedule', budget: { maxUnavailable: 2 } });
+    expect(rendered('  addons: { coredns: { replicas: 4 } }')).toMatchObject({ spread: 'ScheduleAnyway', budget: { maxUnavailable: 1 } });
+    expect(rendered('', { only: ['cp-1'] })).toMatchObject({ budget: { maxUnavailable: 1 } });
+  });
+
   test('asks the name servers of nodes as long as one has any, and stays away from those without', () => {
     const asks = expect.stringContaining('forward . /etc/resolv.conf {');
     expect(rendered()).toMatchObject({ corefile: asks });
