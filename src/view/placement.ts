@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { Node } from './nodes.ts';
+import type { Node, Nodes } from './nodes.ts';
 
 const requirements = z.array(z.object({ key: z.string(), operator: z.string(), values: z.array(z.string()).default([]) })).default([]);
 const word = z.string().default('');
@@ -39,6 +39,12 @@ export function canRunOn({ nodeSelector, affinity, tolerations }: Placement, nod
       true)
   );
 }
+
+/** The names of the nodes that would take such a pod now. */
+export const placesFor = (placement: Placement, nodes: Nodes | undefined): string[] =>
+  [...(nodes?.values() ?? [])]
+    .filter((node) => node.ready === 'True' && !node.cordoned && canRunOn(placement, node))
+    .map(({ name }) => name);
 
 function meets({ operator, values }: z.output<typeof requirements>[number], value: string | undefined): boolean {
   const isListed = value !== undefined && values.includes(value);

@@ -3,7 +3,7 @@ import { parseJson } from '../../base/json.ts';
 import { several } from '../../base/words.ts';
 import { HELD_PODS } from '../../view/held-pods.ts';
 import { registeredNodes } from '../../view/nodes.ts';
-import { canRunOn, placementSchema, type Placement } from '../../view/placement.ts';
+import { placementSchema, placesFor, type Placement } from '../../view/placement.ts';
 import { finding, type UpgradeCheck } from './rehearsal.ts';
 
 /** A line for every pod of a budget that lets some go, as `podIn` reads it. jsonpath prints nothing for what a pod has not, and the rest as JSON. */
@@ -21,11 +21,11 @@ export const pinnedPods: UpgradeCheck = {
   title: 'Pods under a disruption budget have another node to go to',
   probe: PROBE,
   run({ drained, batches, told, ...observed }) {
-    const open = [...(registeredNodes(observed)?.values() ?? [])].filter(({ ready, cordoned }) => ready === 'True' && !cordoned);
+    const nodes = registeredNodes(observed);
     const pods = told
       .flatMap(podIn)
       .filter(({ node }) => drained.includes(node))
-      .map((pod) => ({ ...pod, places: open.filter((other) => canRunOn(pod.placement, other)).map(({ name }) => name) }));
+      .map((pod) => ({ ...pod, places: placesFor(pod.placement, nodes) }));
     return [...groupBy(pods, ({ budget }) => budget)].flatMap(([budget, held]) => {
       const what = `the disruption budget ${budget} lets ${held[0]!.allowed} of its pods be away, and more than that can run on no other node than`;
       const alone = [...new Set(held.map(({ node }) => node))].flatMap((node) => stuckAmong([node], held));

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { isControlPlane, KUBECTL } from '../../components/topology.ts';
 import { readAnswer } from '../../view/answer.ts';
 import { registeredNodes } from '../../view/nodes.ts';
+import { placementSchema, placesFor } from '../../view/placement.ts';
 import { asked } from './health.ts';
 import { settled } from './settled.ts';
 import {
@@ -16,8 +17,17 @@ import {
   type VerifyFinding,
 } from './verify.ts';
 
+const { nodeSelector, affinity, tolerations } = placementSchema.shape;
+const podSchema = z.object({
+  nodeSelector: nodeSelector.default({}),
+  affinity: z
+    .object({ nodeAffinity: z.object({ requiredDuringSchedulingIgnoredDuringExecution: affinity.optional() }).optional() })
+    .optional(),
+  tolerations: tolerations.default([]),
+});
+
 const deploymentSchema = z.object({
-  spec: z.object({ replicas: z.number().default(1) }),
+  spec: z.object({ replicas: z.number().default(1), template: z.object({ spec: podSchema }).prefault({ spec: {} }) }),
   status: z.object({ replicas: z.number().default(0), updatedReplicas: z.number().default(0), availableReplicas: z.number().default(0) }),
 });
 
@@ -57,7 +67,11 @@ export const coredns: VerifyCheck = {
     const { spec, status } = readAnswer(host.name, answer.split('\n')[0]!, deploymentSchema);
     const evidence = answer.slice(answer.indexOf('@pods\n') + 6).trim();
     const data = { wanted: spec.replicas, available: status.availableReplicas };
-    return verdict(findingsOf({ spec, status }, evidence), { message: `${data.available} of ${data.wanted} pods`, data });
+    const findings = findingsOf({ spec, status }, evidence);
+    return verdict(findings.length > 0 ? findings : crowded(context, spec.template.spec, evidence), {
+      message: `${data.available} of ${data.wanted} pods`,
+      data,
+    });
   },
 };
 
@@ -74,4 +88,20 @@ function findingsOf({ spec: { replicas: wanted }, status }: z.infer<typeof deplo
       ? [failing([], 'the new pods of the Deployment coredns end at once, as with a mistake in the Corefile; former ones answer', more)]
       : [warning([], 'the new pods of the Deployment coredns have not yet replaced the former ones', more)];
   return available < wanted ? [warning([], what, { evidence })] : [];
+}
+
+/** Pods that came together on the last node that was left stay there when others come. */
+function crowded(context: VerifyContext, pod: z.infer<typeof podSchema>, evidence: string): VerifyFinding[] {
+  // After a run, what is known of nodes is from before it: one that was removed would count.
+  if (!context.statesAreCurrent) return [];
+  const [first, ...others] = [...evidence.matchAll(/^\S+ on (\S+): Running$/gm)].map(([, node]) => node!);
+  if (others.length === 0 || others.some((node) => node !== first)) return [];
+  const placement = { ...pod, affinity: pod.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? {} };
+  if (!placesFor(placement, registeredNodes(context)).some((name) => name !== first)) return [];
+  return [
+    warning([], `all pods of the Deployment coredns run on ${first!}, though another node could have one`, {
+      evidence,
+      hint: 'kubectl -n kube-system rollout restart deployment coredns spreads them',
+    }),
+  ];
 }

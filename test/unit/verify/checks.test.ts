@@ -567,6 +567,49 @@ test.each([
   expect(ask('coredns', { printed: { 'cp-1': said } })).toMatchObject({ ok, message: expect.stringContaining(words) });
 });
 
+describe('CoreDNS', () => {
+  const terms = [{ matchFields: [{ key: 'metadata.name', operator: 'NotIn', values: ['w-2'] }] }];
+  const pod = {
+    affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: terms } } },
+    tolerations: [{ key: 'CriticalAddonsOnly', operator: 'Exists' }],
+  };
+  const placed = (on: readonly string[], others: string, statesAreCurrent = true) => {
+    const status = { replicas: on.length, updatedReplicas: on.length, availableReplicas: on.length };
+    const deployment = JSON.stringify({ spec: { replicas: on.length, template: { spec: pod } }, status });
+    return ask('coredns', {
+      statesAreCurrent,
+      printed: { 'cp-1': [deployment, '@pods', ...on.map((node, i) => `coredns-${i} on ${node}: Running`)].join('\n') },
+      states: { 'cp-1': { ...emptyState, probes: { nodes: `ready cp-1 True\n${others}` } } },
+    });
+  };
+
+  test.each(['ready w-1 True', 'ready w-1 True\ntaint w-1 CriticalAddonsOnly=:NoSchedule'])(
+    'on one node is warned of beside %j',
+    (other) => {
+      expect(placed(['cp-1', 'cp-1'], other)).toMatchObject({
+        ok: 'warn',
+        message: 'all pods of the Deployment coredns run on cp-1, though another node could have one',
+        hint: expect.stringContaining('rollout restart deployment coredns'),
+      });
+    },
+  );
+
+  test.each(['', 'ready w-1 False', 'ready w-1 True\ncordoned w-1 yes', 'ready w-1 True\ntaint w-1 gpu=:NoSchedule', 'ready w-2 True'])(
+    'on one node has nowhere else to go beside %j',
+    (other) => {
+      expect(placed(['cp-1', 'cp-1'], other).ok).toBe('pass');
+    },
+  );
+
+  test('is not sent to a node that the run may have removed', () => {
+    expect(placed(['cp-1', 'cp-1'], 'ready w-1 True', false).ok).toBe('pass');
+  });
+
+  test('passes on two nodes, and with a single pod', () => {
+    expect([placed(['cp-1', 'w-1'], 'ready w-1 True').ok, placed(['cp-1'], 'ready w-1 True').ok]).toEqual(['pass', 'pass']);
+  });
+});
+
 describe('the API', () => {
   test('names what is not ready in it', () => {
     const said =
