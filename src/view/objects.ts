@@ -29,7 +29,7 @@ export const IF_MADE = `{{$made := false}}{{range .metadata.managedFields}}{{if 
 const USER_OBJECTS = `${JSON_TEMPLATE}{{range .items}}{{$object := printf "%s/%s/%s" .kind (or (index .metadata "namespace") "") .metadata.name}}{{$line := printf "object %s %s %s/%s" .apiVersion .kind (or (index .metadata "namespace") "") .metadata.name}}{{$line}}{{"\\n"}}{{if not (index .metadata "namespace")}}unscoped {{.apiVersion}} {{.kind}}{{"\\n"}}{{end}}${IF_MADE}made {{$line}}{{"\\n"}}{{end}}{{$byHand := false}}{{range .metadata.managedFields}}{{if eq (printf "%.7s" .manager) "kubectl"}}{{$byHand = true}}{{end}}{{end}}{{if $byHand}}${OWNERS}{{end}}{{end}}`;
 
 /**
- * Prints what of ours is in the cluster: `Kind/namespace/name` of every object with our label, who has set its fields, and `applied NAME DIGEST` for every
+ * Prints what of ours is in the cluster: `Kind/namespace/name` of every object with our label, who has set its fields (but for Secrets), and `applied NAME DIGEST` for every
  * manifest as it was last applied. Of the user's own manifests: `manifests DIGEST`, every object that was applied as one line of JSON, and
  * `object VERSION KIND NAMESPACE/NAME` (without the namespace `default`) for each of them that is there, again with `made` before it where we have made it, and who has set its fields where one of them used kubectl.
  */

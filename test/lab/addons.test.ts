@@ -183,7 +183,9 @@ describe('addons of the cluster file', () => {
 
   test('an object that somebody deleted is put back', async () => {
     await lab.kubectl('delete configmap note');
+    await lab.kubectl('-n kube-system delete secret metrics-server');
     const { stdout } = await lab.ok('plan', '-v');
+    expect(stdout).toContain('give metrics-server its certificate');
     expect(stdout).toContain('apply 5 objects of spec.addons.manifests (not so: object v1 ConfigMap /note)');
     await lab.ok('apply', '--yes');
     expect(await there('configmap note')).toBe(true);

@@ -77,12 +77,9 @@ ${end}
 ${untilDone('s_apply', 60)}`,
     done: {
       probe: OBJECTS_PROBE.name,
-      // What the probe does not ask for cannot be missed.
       lines: [
         `applied ${name} ${digest}`,
-        ...objectsIn(text)
-          .filter(({ kind }) => kind !== 'Secret')
-          .map(({ kind, metadata }) => `${kind}/${metadata.namespace ?? ''}/${metadata.name}`),
+        ...objectsIn(text).map(({ kind, metadata }) => `${kind}/${metadata.namespace ?? ''}/${metadata.name}`),
       ],
     },
   };

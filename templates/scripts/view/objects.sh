@@ -5,7 +5,16 @@
 
 [ -f /etc/kubernetes/super-admin.conf ] || exit 0
 s_kubectl() { s_seconds=$1; shift; timeout "$s_seconds" $KUBECTL --request-timeout=5s "$@"; }
-s_ours() { s_kubectl "$1" get "$KINDS" -A -l app.kubernetes.io/managed-by=slipway -o go-template="$OURS"; }
+s_labelled() { s_kubectl "$@" -l app.kubernetes.io/managed-by=slipway; }
+# Secrets are asked for at the same time, and wait in the pipe. By name alone: where a template fails, kubectl prints all that it was given.
+s_ours() {
+  s_labelled "$1" get secrets -n kube-system -o name | (
+    s_labelled "$1" get "$KINDS" -A -o go-template="$OURS"
+    s_status=$?
+    sed -n 's#^secret/#Secret/kube-system/#p'
+    exit "$s_status"
+  )
+}
 s_from=$(date +%s)
 s_found=$(s_ours 8) || if [ $(($(date +%s) - s_from)) -lt 5 ]; then
   case $(s_kubectl 8 -n kube-system get configmap kube-root-ca.crt -o name 2>&1) in *InternalError*) echo "$UNREADABLE" ;; esac

@@ -45,6 +45,16 @@ describe('drift', () => {
     expect(drift(cluster({}))).toEqual([]);
   });
 
+  test('is a Secret of ours that somebody deleted', () => {
+    const then = '  addons: { metricsServer: true }';
+    const deleted: Change = (state) => ({
+      ...state,
+      probes: { ...state.probes, objects: state.probes['objects']!.replace('Secret/kube-system/metrics-server', '') },
+    });
+    expect(drift(cluster({ then }))).toEqual([]);
+    expect(stepsOf(cluster({ then, hosts: { 'cp-1': deleted } })).map(({ id }) => id)).toEqual(['cp-1/addons/metrics-server-tls']);
+  });
+
   test('is an object that somebody changed in the cluster, and what he changed is named', () => {
     const owner = (manager: string, fields: object): string =>
       `owner ${JSON.stringify({ manager, subresource: '', object: 'ConfigMap/kube-system/coredns', fields })}`;
