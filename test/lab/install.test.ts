@@ -207,10 +207,10 @@ nsenter --net --target "$pid" unshare --mount sh -ec 'mount --bind /run/resolv.c
   pid=$(systemctl show -P MainPID $unit)
   capabilities=$(sed -n 's/^CapBnd:[[:space:]]*/0x/p' /proc/$pid/status)
   # CAP_SYS_ADMIN is number 21.
-  echo "$unit $((capabilities >> 21 & 1)) $(nsenter --mount --target $pid touch /usr/mark /etc/mark 2>&1 | grep -c 'Read-only')"
+  echo "$unit $((capabilities >> 21 & 1)) $(nsenter --mount --target $pid touch /usr/mark /etc/mark /opt/slipway/bin/mark /var/lib/kubelet/mark 2>&1 | grep -c 'Read-only')"
 done`,
     );
-    expect(tries).toBe('api-endpoint 0 2\nflanneld 0 2\nkube-proxy 0 2');
+    expect(tries).toBe('api-endpoint 0 4\nflanneld 0 4\nkube-proxy 0 4');
   });
 
   test('has no administrator’s credential on a worker, and no CA key but the kubelets’ on a control plane', async () => {

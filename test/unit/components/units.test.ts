@@ -37,3 +37,8 @@ test('the host’s network daemon is told to leave the links of pods alone', () 
   expect(written(['systemd-networkd'])).toEqual(['/etc/systemd/network/00-slipway.network']);
   expect(written(['NetworkManager'])).toEqual(['/etc/NetworkManager/conf.d/slipway.conf']);
 });
+
+test('no daemon with a sandbox can write to the programs and files of the others', () => {
+  const open = units.filter(({ text }) => !/^ProtectSystem=strict$/m.test(text));
+  expect(open.map(({ name }) => name).toSorted()).toEqual(['containerd', 'kubelet']);
+});
