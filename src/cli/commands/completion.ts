@@ -23,7 +23,7 @@ if [[ $funcstack[1] == _slipway ]]; then _slipway "$@"; else compdef _slipway sl
   fish: `function __slipway
   set -l words (commandline -opc) (commandline -ct)
   set -l found (slipway completion words -- $words[2..] 2>/dev/null)
-  if test -n "$found"; string join \\n $found; else; __fish_complete_path (commandline -ct); end
+  if test -n "$found"; string join -- \\n $found; else; __fish_complete_path (commandline -ct); end
 end
 complete -c slipway -f -a '(__slipway)'
 `,

@@ -60,3 +60,9 @@ test('version tells programs what is installed', async () => {
   };
   expect([kind, kubernetes.versions.map((each) => each.kubernetes)]).toEqual(['Version', expect.arrayContaining([kubernetes.default])]);
 });
+
+test('fish does not take the options that it is to offer for its own', async () => {
+  const io = fakeIo({ interactive: false });
+  await main(['completion', 'fish'], io);
+  expect(io.out()).toContain('string join -- ');
+});
