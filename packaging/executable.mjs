@@ -9,6 +9,11 @@ import { nodeDirectory, packageDirectory } from './node.mjs';
 /** The newest that needs no library which small systems lack (26 wants libatomic). */
 const NODE = '24.24.0';
 
+if (process.platform !== 'linux') {
+  console.error('The executable is a program for Linux, and can be made only there: run this on Linux, or in a container.');
+  process.exit(1);
+}
+
 const root = join(import.meta.dirname, '..');
 const output = join(import.meta.dirname, 'dist');
 const arch = process.argv[2] ?? process.arch;
