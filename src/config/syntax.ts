@@ -112,8 +112,48 @@ export function corefileComplaint(text: string): { complaint: string; suggestion
     };
   const removed = removedFromCoredns.find(({ found }) => found.test(lines));
   if (removed) return { complaint: `has ${removed.what}, which CoreDNS ${removed.since} has removed`, suggestion: removed.suggestion };
-  const missing = ['health', 'ready'].find((plugin) => !new RegExp(`^\\s*${plugin}(\\s+:\\d+)?\\s*(\\{|$)`, 'm').test(lines));
-  return missing === undefined
-    ? undefined
-    : { complaint: `has no plugin ${missing}, which the kubelet asks whether the pod is well`, suggestion: `a line with ${missing}` };
+  const unasked = unaskedBlock(lines);
+  if (unasked !== undefined)
+    return { complaint: `has the server block ${unasked} on port 53, where no question arrives`, suggestion: 'its zones with :1053' };
+  return probedInCoredns.map((probed) => probeComplaint(lines, probed)).find((found) => found !== undefined);
+}
+
+/** Where the kubelet asks (coredns.yaml.hbs); these are the plugins' defaults too. */
+const probedInCoredns = [
+  { plugin: 'health', port: '8080' },
+  { plugin: 'ready', port: '8181' },
+];
+
+function probeComplaint(lines: string, { plugin, port }: { plugin: string; port: string }): ReturnType<typeof corefileComplaint> {
+  const line = new RegExp(`^\\s*${plugin}(?:\\s+(?:0\\.0\\.0\\.0|\\[::\\])?:(\\d+))?\\s*(?:\\{|$)`, 'gm');
+  const ports = [...lines.matchAll(line)].map(([, given = port]) => given);
+  if (ports.includes(port)) return undefined;
+  return ports.length === 0
+    ? { complaint: `has no plugin ${plugin}, which the kubelet asks whether the pod is well`, suggestion: `a line with ${plugin}` }
+    : { complaint: `has ${plugin} on port ${ports[0]!}, and the kubelet asks on ${port}`, suggestion: `${plugin} :${port}` };
+}
+
+/** The first server block with nothing but plain DNS on port 53, which a zone without a port means too; unless CoreDNS forwards to itself there. */
+function unaskedBlock(lines: string): string | undefined {
+  if (/^\s*forward\s.*[\s/](?:127\.[\d.]+|\[?::1\]?)(?::53)?(?:\s|$)/m.test(lines)) return undefined;
+  const isOn53 = (key: string): boolean => /^(?:dns:\/\/)?[^:({]+(?::53)?$/.test(key);
+  return blockKeys(lines)
+    .find((keys) => keys.length > 0 && keys.every(isOn53))
+    ?.join(' ');
+}
+
+/** The words before each outermost brace: zones with their ports, or `(NAME)` of a snippet. */
+function blockKeys(lines: string): string[][] {
+  const blocks: string[][] = [];
+  let keys: string[] = [];
+  let depth = 0;
+  for (const word of lines.replaceAll(/^\s*import\s.*/gm, '').match(/"(?:\\.|[^"\\\n])*"|\S+/g) ?? []) {
+    if (word === '}') depth -= 1;
+    else if (word === '{') {
+      if (depth === 0) blocks.push(keys);
+      keys = [];
+      depth += 1;
+    } else if (depth === 0) keys.push(word.replace(/,$/, ''));
+  }
+  return blocks;
 }

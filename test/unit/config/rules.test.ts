@@ -539,6 +539,16 @@ const PROBLEMS: [string, string, string[]][] = [
         'has no plugin health, which the kubelet asks whether the pod is well',
         'Write a line with health.',
       ],
+      ['.:1053 {\\n health :8081\\n ready\\n}', 'has health on port 8081, and the kubelet asks on 8080', 'Write health :8080.'],
+      ['.:1053 {\\n health\\n ready :8182\\n}', 'has ready on port 8182, and the kubelet asks on 8181', 'Write ready :8181.'],
+      ...['corp.example:53', 'a.example b.example', 'dns://corp.example'].map(
+        (keys) =>
+          [
+            `.:1053 {\\n health\\n ready\\n forward . 127.0.0.1:5353\\n}\\n${keys} {\\n forward . 192.0.2.53\\n}`,
+            `has the server block ${keys} on port 53, where no question arrives`,
+            'Write its zones with :1053.',
+          ] as const,
+      ),
       ['.:1053 {\\n health {\\n ready\\n}', 'has a brace without its other half', undefined],
     ] as const
   ).map(([text, complaint, hint]): [string, string, string[]] => [
@@ -794,4 +804,17 @@ test.each([
 test('a mirror may have a URL in its path, and an endpoint on localhost is warned of', () => {
   expect(warningsOf(spec('artifacts: { source: { mirror: "https://a.example/https://b.example" } }'))).toEqual([]);
   expect(warningsOf(spec('api: { endpoint: { host: localhost } }'))).toEqual([expect.stringContaining('ENDPOINT_LOCAL')]);
+});
+
+test.each([
+  ['a snippet', '', '(common) {\n errors\n cache {\n prefetch 10\n }\n}\nimport more/*\ncorp.example:1053 {\n import common\n}'],
+  ['a block for TLS', '', 'tls://. {\n tls a.crt a.key\n}'],
+  ['a block on another port', 'forward . 127.0.0.1:5353', '.:5353 {\n forward . 192.0.2.53\n}'],
+  ['a block on port 53 that it forwards to', 'forward corp.example 127.0.0.1', 'corp.example {\n whoami\n}'],
+  ['a block on both ports', '', 'corp.example:53,\ncorp.example:1053 {\n whoami\n}'],
+  ['braces in quotes', 'template IN A {\n answer "{{ .Name }} 60 IN TXT } a {"\n }', ''],
+  ['a second health', '', 'corp.example:1053 {\n health :8081\n}'],
+])('a Corefile may have %s', (_, inside, beside) => {
+  const corefile = `${beside}\n.:1053 {\n health 0.0.0.0:8080 {\n lameduck 5s\n }\n ready :8181\n ${inside}\n}`;
+  expect(warningsOf(spec(`addons: { coredns: { corefile: ${JSON.stringify(corefile)} } }`))).toEqual([]);
 });
