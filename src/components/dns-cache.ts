@@ -1,5 +1,5 @@
 import { imageReference } from '../artifacts/catalogue.ts';
-import type { Cluster } from '../config/cluster.ts';
+import type { Cluster, CorednsOptions } from '../config/cluster.ts';
 import type { Component, PortSpec } from './component.ts';
 import { dnsServiceAddress, isNode } from './topology.ts';
 
@@ -13,13 +13,16 @@ export const DNS_CACHE = '169.254.20.10';
 export const STATIC_PODS = '/etc/slipway/pods';
 export const DNS_CACHE_FILE = `${STATIC_PODS}/dns-cache.yaml`;
 
-export const hasDnsCache = ({ addons: { coredns } }: Cluster): boolean => typeof coredns === 'object' && coredns.nodeLocalCache;
+const wish = ({ addons: { coredns } }: Cluster): CorednsOptions['nodeLocalCache'] => typeof coredns === 'object' && coredns.nodeLocalCache;
+
+/** Whether it runs: also while it retires, for the pods that know it. */
+export const hasDnsCache = (cluster: Cluster): boolean => wish(cluster) !== false;
 
 /**
- * Whom pods ask for names, in this order. Where nobody listens at the first address, its host says so at once, and they ask the next: a cache that is not there yet,
- * starts anew or was taken away costs them nothing.
+ * Whom new pods ask for names, in this order, for as long as they live. Where nobody listens at the first address, they ask the next, but mostly after their
+ * resolver's five seconds: the kernel refuses a pod six times, then once a second (icmp_ratelimit in ip-sysctl.rst).
  */
-export const nameServers = (cluster: Cluster): string[] => [...(hasDnsCache(cluster) ? [DNS_CACHE] : []), dnsServiceAddress(cluster)];
+export const nameServers = (cluster: Cluster): string[] => [...(wish(cluster) === true ? [DNS_CACHE] : []), dnsServiceAddress(cluster)];
 
 const port = (protocol: PortSpec['protocol']): PortSpec => ({
   port: 53,

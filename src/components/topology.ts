@@ -94,6 +94,8 @@ export const PKI = '/etc/kubernetes/pki';
 /** Commands with what they need to know, for whoever works on a host. */
 export const TOOLS = '/etc/slipway/tools';
 export const UNITS = '/etc/systemd/system';
+/** Namespaces of verifications begin like this. */
+export const VERIFY_NAMESPACE_PREFIX = 'slipway-verify-';
 
 /** TLS suites of CIS 1.2.29 and 4.2.12; TLS 1.3 suites are not configurable in Go. */
 export const tlsCipherSuites: readonly string[] = [

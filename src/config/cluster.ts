@@ -63,8 +63,8 @@ export interface CorednsOptions {
   /** Empty: those of the nodes. */
   forwarders: readonly string[];
   replicas?: number | undefined;
-  /** Whether every node has a cache of its own in front. */
-  nodeLocalCache: boolean;
+  /** Whether every node has a cache of its own in front; `retiring`: it has, and new pods are not told of it. */
+  nodeLocalCache: boolean | 'retiring';
   /** The whole text, in place of ours. */
   corefile?: string | undefined;
 }

@@ -170,9 +170,11 @@ const coredns = z.strictObject({
     .describe('Name servers for all other names outside of the cluster. Default: those of the node that CoreDNS runs on.'),
   replicas: z.int().min(1).optional().describe('How many pods. Default: 2, and 1 on a single node.'),
   nodeLocalCache: z
-    .boolean()
+    .union([z.boolean(), z.literal('retiring')])
     .default(false)
-    .describe('Whether every node keeps what CoreDNS has answered to its pods, and answers them itself.'),
+    .describe(
+      'Whether every node keeps what CoreDNS has answered to its pods, and answers them itself. From true to false by way of retiring: it still runs, and new pods do not ask it.',
+    ),
   corefile: z
     .union([fields.corefile, z.strictObject({ file: fields.path.describe('File with the text. Relative to the directory of this file.') })])
     .optional()

@@ -64,7 +64,7 @@ function dnsCacheOn(context: Context, host: Host): Desired[] {
       id: stepId(host.name, dnsCache.name, 'withdraw'),
       host: host.name,
       summary: 'take its DNS cache away',
-      // Its address stays until the next boot: pods that were told to ask there first are refused at once, and ask CoreDNS.
+      // Preflight has seen that no pod asks it. Its address stays until the next boot: what is sent there all the same does not leave the node.
       action: { kind: 'script', script: sh`rm -rf ${dnsCache.ownedPaths}` },
       lane: 'images',
     },

@@ -39,6 +39,7 @@ const NOTE = (text: string): string => `apiVersion: v1\nkind: ConfigMap\nmetadat
 
 /** Asks on and on, on the pod's node and in its network, as its own resolv.conf says. */
 const ASK = `pid=$(crictl inspect -o go-template --template '{{.info.pid}}' $(crictl ps -q --name '^NAME$'))
+echo $pid >/run/asks-NAME.pid
 cat /proc/$pid/root/etc/resolv.conf >/run/asks-NAME.conf
 cat >/run/asks-NAME <<'END'
 mount --bind /run/asks-NAME.conf /etc/resolv.conf
@@ -48,9 +49,10 @@ done >/run/asks-NAME.log
 END
 systemd-run -q --unit asks-NAME nsenter -t $pid -n unshare -m sh /run/asks-NAME
 awk '$1 == "nameserver" { print $2 }' /run/asks-NAME.conf`;
-/** The same once, of a pod that was told of the cache: a server that says nothing is waited for longer than the question may take, one that refuses is not. */
-const ASK_AT_ONCE = `{ cat /run/asks-after.conf; echo 'options timeout:30 attempts:1'; } >/run/at-once.conf
-unshare -m sh -c 'mount --bind /run/at-once.conf /etc/resolv.conf; timeout 20 getent ahostsv4 kube-dns.kube-system.svc.cluster.local'`;
+/** The same more often than the kernel refuses a pod in a row. A server that says nothing is waited for longer than all questions may take. */
+const ASK_AT_ONCE = `{ cat /run/asks-NAME.conf; echo 'options timeout:30 attempts:1'; } >/run/at-once.conf
+timeout 25 nsenter -t $(cat /run/asks-NAME.pid) -n unshare -m sh -ec 'mount --bind /run/at-once.conf /etc/resolv.conf
+for n in $(seq 20); do getent ahostsv4 kube-dns.kube-system.svc.cluster.local; done'`;
 
 describe('addons of the cluster file', () => {
   let lab: TestLab;
@@ -112,8 +114,8 @@ describe('addons of the cluster file', () => {
     await unchanged();
   });
 
-  test('a DNS cache on every node comes and goes, and pods get all their answers meanwhile', async () => {
-    const withCache = (wanted: boolean): Promise<void> =>
+  test('a DNS cache on every node comes, retires and goes, and pods get all their answers meanwhile', async () => {
+    const withCache = (wanted: boolean | 'retiring'): Promise<void> =>
       clusterFile(
         `{ coredns: { stubDomains: { corp.example.com: [10.0.0.53] }, nodeLocalCache: ${wanted} }, metricsServer: true, manifests: [manifests, note.yaml] }`,
       );
@@ -136,12 +138,22 @@ describe('addons of the cluster file', () => {
     // It is the node's own cache that answers.
     expect(await lab.on('w-1', `ss -Hlnup 'src = 169.254.20.10:53'`)).toContain('coredns');
     await withCache(false);
+    const refused = await lab.slipway('apply', '--yes');
+    expect([refused.exitCode, refused.stderr]).toEqual([3, expect.stringMatching(/default\/after\s[^]*PREFLIGHT_DNS_CACHE/)]);
+    expect(refused.stderr).not.toMatch(/default\/before|kube-system\/dns-cache|slipway-verify-/);
+    await withCache('retiring');
+    await lab.ok('apply', '--yes');
+    expect(await lab.on('w-1', ASK_AT_ONCE.replaceAll('NAME', 'after'))).toContain('10.96.0.10');
+    expect(await answers('after')).toBe('answered');
+    await lab.kubectl('delete pod after --now');
+    expect(await asking('anew')).toBe('10.96.0.10');
+    await withCache(false);
     await lab.ok('apply', '--yes');
     await unchanged();
-    expect([await answers('before'), await answers('after')]).toEqual(['answered', 'answered']);
+    expect([await answers('before'), await answers('anew')]).toEqual(['answered', 'answered']);
     expect(await caches()).toBe('');
-    expect(await lab.on('w-1', ASK_AT_ONCE)).toContain('10.96.0.10');
-    await lab.kubectl('delete pod before after --now');
+    expect(await lab.on('w-1', ASK_AT_ONCE.replaceAll('NAME', 'anew'))).toContain('10.96.0.10');
+    await lab.kubectl('delete pod before anew --now');
   });
 
   test('a mirror that leaves the cluster file leaves the nodes, and one that somebody else has written there stays', async () => {

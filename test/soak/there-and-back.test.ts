@@ -72,7 +72,7 @@ const REACHED = [
 const STAYS = [
   // Programs that nothing runs.
   /^\+ .* \/opt\/slipway\/(age|bin\/age|image-metrics-server|kubectl)\b/,
-  // Pods that still know the DNS cache are refused at once there, and ask the next.
+  // The address of the DNS cache, until the next boot.
   /^\+ \S+ 169\.254\.20\.10\/32$/,
   /^\+ \S+ d .*\/certs\.d\/registry\.example\.com$/,
 ];
@@ -113,6 +113,11 @@ describe('settings that come into the cluster file and leave it again', () => {
     const marked = text.replace(/name: w-1,/, '$& labels: { disk: ssd }, taints: ["slow=yes:PreferNoSchedule"],');
     const changes = (await bringTo(marked + settings)).join('\n');
     expect(REACHED.filter((part) => !changes.includes(part))).toEqual([]);
+  });
+
+  test('the DNS cache retires, and metrics-server, whose pod knows it, leaves', async () => {
+    await bringTo(`${text}\n  addons: { coredns: { nodeLocalCache: retiring } }\n`);
+    await lab.kubectl('-n kube-system wait --for=delete pod -l k8s-app=metrics-server --timeout=120s');
   });
 
   test('so does a Corefile of one’s own', async () => {

@@ -3,7 +3,9 @@ import { declarations, type Declared } from '../../components/declare.ts';
 import { components } from '../../components/index.ts';
 import type { PortSpec } from '../../components/component.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
+import type { HostState } from '../../engine/state.ts';
 import type { Facts } from '../../facts/facts.ts';
+import { dnsCachePods } from '../../view/dns-cache-pods.ts';
 import type { Measured } from '../network/measured.ts';
 import type { PreflightContext } from './preflight.ts';
 
@@ -14,6 +16,7 @@ const COMM = 15;
 export interface Known {
   cluster: Cluster;
   facts: Readonly<Record<string, Facts>>;
+  states?: Readonly<Record<string, HostState>> | undefined;
   unadmitted?: PreflightContext['unadmitted'] | undefined;
   versions: ComponentVersions;
   /** As in the context of phases. */
@@ -63,6 +66,7 @@ export function preflightContext(known: Known, network?: Measured): PreflightCon
     unadmitted: known.unadmitted ?? [],
     // Who has an observer joins hosts, and tells all others.
     isTold: (host) => known.observer !== undefined || (known.limit?.includes(host) ?? true),
+    dnsCachePods: (host) => dnsCachePods(known.states?.[host]),
     network,
   };
 }

@@ -7,6 +7,7 @@ import { cloudInit } from './cloud-init.ts';
 import { commands } from './commands.ts';
 import { directories } from './directories.ts';
 import { diskSpace } from './disk-space.ts';
+import { dnsCache } from './dns-cache.ts';
 import { fapolicyd } from './fapolicyd.ts';
 import { firewall } from './firewall.ts';
 import { hostname } from './hostname.ts';
@@ -29,7 +30,7 @@ import { selinux } from './selinux.ts';
 import { swap } from './swap.ts';
 import { sysctls } from './sysctls.ts';
 
-/** Every check, in the order in which findings are shown. They need facts alone, and what was tried between the hosts. */
+/** Every check, in the order in which findings are shown. They need only what was gathered, and what was tried between the hosts. */
 export const preflightChecks: readonly PreflightCheck[] = [
   operatingSystem,
   architecture,
@@ -55,6 +56,7 @@ export const preflightChecks: readonly PreflightCheck[] = [
   reachability,
   pathMtu,
   resolver,
+  dnsCache,
   firewall,
   selinux,
   fapolicyd,

@@ -1,5 +1,4 @@
-import { KUBECTL } from '../../components/topology.ts';
-import { NAMESPACE_PREFIX } from '../verify/trial-script.ts';
+import { KUBECTL, VERIFY_NAMESPACE_PREFIX } from '../../components/topology.ts';
 import { finding, type UpgradeCheck } from './rehearsal.ts';
 
 /** `kubectl drain` deletes no pod that nobody would start again. */
@@ -11,7 +10,7 @@ export const lonePods: UpgradeCheck = {
     told.flatMap((line) => {
       const [, node, name] = /^(?:Running|Pending|Unknown) (\S+) (\S+)$/.exec(line) ?? [];
       // A verification that has just ended takes a moment to delete its own.
-      if (node === undefined || !drained.includes(node) || name!.startsWith(NAMESPACE_PREFIX)) return [];
+      if (node === undefined || !drained.includes(node) || name!.startsWith(VERIFY_NAMESPACE_PREFIX)) return [];
       return [
         finding(
           'error',

@@ -1,5 +1,5 @@
 import { count } from '../../base/words.ts';
-import { hasDnsCache, nameServers } from '../../components/dns-cache.ts';
+import { DNS_CACHE, nameServers } from '../../components/dns-cache.ts';
 import { isNode } from '../../components/topology.ts';
 import { failing, notTried, verdict, warning, type VerifyCheck } from './verify.ts';
 
@@ -31,9 +31,10 @@ export const dns: VerifyCheck = {
         }
         if (LOOKUP.test(answer)) {
           const [server] = nameServers(cluster);
-          const hint = hasDnsCache(cluster)
-            ? `${server}, the DNS cache of the node, does not answer, or cannot ask CoreDNS: kubectl -n kube-system logs dns-cache-${node}; look at the check of CoreDNS too`
-            : `the resolver ${server} does not answer: look at the checks of CoreDNS, Service addresses and the pod network`;
+          const hint =
+            server === DNS_CACHE
+              ? `${server}, the DNS cache of the node, does not answer, or cannot ask CoreDNS: kubectl -n kube-system logs dns-cache-${node}; look at the check of CoreDNS too`
+              : `the resolver ${server} does not answer: look at the checks of CoreDNS, Service addresses and the pod network`;
           return failing(node, 'pods cannot resolve the names of Services', { hint, evidence });
         }
         return failing(node, 'pods resolve the name of a Service, but do not reach it', {

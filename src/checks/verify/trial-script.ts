@@ -2,12 +2,11 @@ import { HTTP_GET } from '../../base/http-get.ts';
 import { quote, sh, type Shell } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import { RUN } from '../../engine/state.ts';
+import { tasksIn } from '../../components/containerd.ts';
 import { KUBECTL } from '../../components/topology.ts';
 import { DNS_LOOKUP } from './dns-lookup.ts';
 import { CONTAINER_STATE } from './verify.ts';
 
-/** Namespaces of verifications begin like this. */
-export const NAMESPACE_PREFIX = 'slipway-verify-';
 export const OBSERVER_LABEL = 'slipway.dev/verify';
 
 /** Seconds for making the trial's objects, and for each of the three steps that remove them. */
@@ -104,7 +103,7 @@ export function callerScript({ namespace, own, port, pods, services, hostPort, o
   ];
   const sandbox = `"io.kubernetes.cri.sandbox-name":"${own.name}","io.kubernetes.cri.sandbox-namespace":"${namespace}"`;
   return `command -v bash >/dev/null || { echo 'nothing - bash is not installed'; exit 0; }
-s_pod=$(grep -lF ${quote(sandbox)} ${quote(`${runtime}/io.containerd.runtime.v2.task/k8s.io`)}/*/config.json | head -n 1)
+s_pod=$(grep -lF ${quote(sandbox)} ${quote(tasksIn(runtime))}/*/config.json | head -n 1)
 s_pid=$(cat "\${s_pod%/*}/init.pid") || { echo 'nothing - containerd does not know the pod'; exit 0; }
 nsenter --net="/proc/$s_pid/ns/net" sh -c ${quote(sideBySide(fromPod))} sh "/proc/$s_pid/root/etc/resolv.conf" &
 ${sideBySide(fromHost)}`;

@@ -1,7 +1,7 @@
 import { keptImage } from '../../artifacts/catalogue.ts';
 import { messageOf } from '../../base/errors.ts';
 import { containerdPlace } from '../../components/containerd.ts';
-import { controlPlanes, isControlPlane, isNode, nodeAddress } from '../../components/topology.ts';
+import { controlPlanes, isControlPlane, isNode, nodeAddress, VERIFY_NAMESPACE_PREFIX } from '../../components/topology.ts';
 import { isIPv4 } from '../../config/addresses.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Session } from '../../remote/runner.ts';
@@ -10,15 +10,7 @@ import { freePort, hostPort } from './host-port.ts';
 import { TAKEOVER } from './leader.ts';
 import { outside, targetOf } from './outside.ts';
 import { someOf } from '../some-of.ts';
-import {
-  callerScript,
-  DNS_PATIENCE,
-  NAMESPACE_PREFIX,
-  observerLabel,
-  observerScript,
-  REMOVAL,
-  unlabelledNamespace,
-} from './trial-script.ts';
+import { callerScript, DNS_PATIENCE, observerLabel, observerScript, REMOVAL, unlabelledNamespace } from './trial-script.ts';
 import { unquoted, type Call, type Trial, type TrialPod, type VerifyCheck, type VerifyContext } from './verify.ts';
 
 /** Why there is no trial, where the check of the hosts says more. */
@@ -48,7 +40,7 @@ export async function tryOut(
   context: VerifyContext,
   { checks, suffix }: { checks: readonly VerifyCheck[]; suffix: string },
 ): Promise<Trial> {
-  const namespace = `${NAMESPACE_PREFIX}${suffix}`;
+  const namespace = `${VERIFY_NAMESPACE_PREFIX}${suffix}`;
   let last: Trial = {
     namespace,
     observer: undefined,

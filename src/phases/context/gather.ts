@@ -25,6 +25,7 @@ import type { Context } from './context.ts';
 import { CNI_PLUGINS, MIRRORS_PROBE } from '../../components/containerd.ts';
 import { ownedRoots } from '../steps/install.ts';
 import { identityFiles, STAGES_PROBE } from './identity.ts';
+import { DNS_CACHE_PODS_PROBE } from '../../view/dns-cache-pods.ts';
 import { OBJECTS_PROBE } from '../../view/objects.ts';
 import { FLANNEL_STORE_PROBE } from '../flannel-store.ts';
 import { IDENTITY_PROBE } from '../../view/kubelet-identity.ts';
@@ -340,6 +341,7 @@ const inspectRequest: InspectRequest = {
     BACKUP_PROBE,
     CERTIFICATES_PROBE,
     MIRRORS_PROBE,
+    DNS_CACHE_PODS_PROBE,
   ),
   questions: scriptsOf(IMAGES_PROBE, OBJECTS_PROBE, NODES_PROBE, MEMBERS_PROBE, FLANNEL_STORE_PROBE),
 };

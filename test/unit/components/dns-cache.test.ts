@@ -26,6 +26,14 @@ test('pods ask the cache of their node first, and CoreDNS where it does not list
   ]);
 });
 
+test('a cache that retires runs on and is let in, and new pods are not told of it', () => {
+  const [wanted, retiring] = ['true', 'retiring'].map((value) =>
+    contentsOf('w-1', { spec: `  addons: { coredns: { nodeLocalCache: ${value} } }` }),
+  );
+  expect(kubelet(retiring!)).toEqual([['10.96.0.10'], '/etc/slipway/pods', true]);
+  for (const path of [DNS_CACHE_FILE, '/etc/slipway/forwarding/ports']) expect(retiring![path]).toBe(wanted![path]);
+});
+
 test('the directory of the cache is there before its file, whenever the kubelet has its turn', () => {
   const { steps } = makePlan(apply, contextOf('  addons: { coredns: { nodeLocalCache: true } }'), {});
   const file = steps.find(({ host, action }) => host === 'w-1' && action.kind === 'file' && action.path === DNS_CACHE_FILE)!;

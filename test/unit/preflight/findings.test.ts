@@ -353,6 +353,12 @@ const situations: Readonly<Record<string, Situation>> = {
   },
   'nftables.service': { facts: { 'w-1': firewall({ nftablesService: true }) } },
   SELinux: { facts: { 'w-1': change({ selinux: 'enforcing' }) } },
+  'pods that ask a DNS cache which is to go': {
+    probes: {
+      'w-1': { 'dns-cache-pods': 'shop/web\ndefault/db-0' },
+      'w-2': { 'dns-cache-pods': [...'abcdefg'].map((one) => `shop/${one}`).join('\n') },
+    },
+  },
   'fapolicyd at work': { facts: { 'w-1': change({ fapolicyd: true }) } },
 };
 

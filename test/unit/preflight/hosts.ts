@@ -4,6 +4,7 @@ import { preflight } from '../../../src/checks/preflight/index.ts';
 import type { Measured } from '../../../src/checks/network/measured.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
 import { parseCluster } from '../../../src/config/parse.ts';
+import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Facts } from '../../../src/facts/facts.ts';
 import { normalise } from '../../../src/phases/context/normalise.ts';
 
@@ -96,17 +97,20 @@ export interface Situation {
   /** What was tried between the hosts. */
   network?: Measured;
   limit?: readonly Name[];
+  /** What the probes of a host have printed. */
+  probes?: Partial<Record<Name, HostState['probes']>>;
 }
 
 /** Every finding as one line: severity, check, hosts, what, and the way out behind `->`. */
-export function findings({ cluster = clusterOf(), facts = {}, without = [], network, limit }: Situation = {}): string[] {
+export function findings({ cluster = clusterOf(), facts = {}, without = [], network, limit, probes = {} }: Situation = {}): string[] {
   const gathered = Object.fromEntries(
     (Object.keys(hosts) as Name[])
       .filter((name) => !without.includes(name))
       .map((name) => [name, (facts[name] ?? ((same) => same))(healthy(name, hosts[name]))]),
   );
+  const states = Object.fromEntries(Object.entries(probes).map(([name, printed]) => [name, { ...emptyState, probes: printed }]));
   const settled = normalise(cluster, gathered);
-  return preflight(preflightContext({ ...settled, limit, versions: componentVersions(cluster.kubernetes.version) }, network)).map(
+  return preflight(preflightContext({ ...settled, states, limit, versions: componentVersions(cluster.kubernetes.version) }, network)).map(
     ({ severity, check, hosts: names, what, hint }) => `${severity} ${check} [${names.join(' ')}] ${what} -> ${hint}`,
   );
 }

@@ -1,0 +1,18 @@
+import { hasDnsCache } from '../../components/dns-cache.ts';
+import { finding, perNode, several, type PreflightCheck } from './preflight.ts';
+
+export const dnsCache: PreflightCheck = {
+  id: 'dns-cache',
+  title: 'No pod asks a DNS cache that is to be taken away',
+  run: (context) =>
+    perNode(context, ({ name }) => {
+      const pods = hasDnsCache(context.cluster) ? [] : context.dnsCachePods(name);
+      if (pods.length === 0) return [];
+      return [
+        finding('error', name, {
+          what: `its DNS cache is not in the cluster file any more, and pods that still ask it would wait seconds for names: ${several(pods, 'pods')}`,
+          hint: 'Set spec.addons.coredns.nodeLocalCache to retiring and apply, replace these pods (kubectl rollout restart, or delete them), then set it to false.',
+        }),
+      ];
+    }),
+};
