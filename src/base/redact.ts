@@ -162,10 +162,10 @@ function replaceRanges(text: string, ranges: readonly Range[]): string {
   return result + text.slice(at);
 }
 
-/** The value with every text in it changed: before it is encoded, so that what comes out is still JSON. */
-export function mapTexts(value: unknown, change: (text: string) => string): unknown {
-  if (typeof value === 'string') return change(value);
-  if (Array.isArray(value)) return value.map((item) => mapTexts(item, change));
+/** The value with every text in it changed: before it is encoded, so that what comes out is still JSON. `field`: where the text, or its list, stands. */
+export function mapTexts(value: unknown, change: (text: string, field: string) => string, field = ''): unknown {
+  if (typeof value === 'string') return change(value, field);
+  if (Array.isArray(value)) return value.map((item) => mapTexts(item, change, field));
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapTexts(item, change)]));
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, mapTexts(item, change, key)]));
 }

@@ -1,14 +1,12 @@
 import { writeFile } from 'node:fs/promises';
 import { extname } from 'node:path';
 import { SlipwayError } from '../../base/errors.ts';
-import { mapTexts } from '../../base/redact.ts';
-import { redact } from '../../base/secrets.ts';
 import type { Handler } from './command.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { verifyNetwork } from '../../verbs/verify-network.ts';
 import { networkText } from '../result/network-report.ts';
 import { globalOptions, refuseUnwritable, wholeNumber } from './options.ts';
-import { formatted } from '../result/formatted.ts';
+import { formatted, withoutSecrets } from '../result/formatted.ts';
 import { withSession } from '../run/session.ts';
 import { painter } from '../style.ts';
 import { escaped } from '../writer.ts';
@@ -38,7 +36,7 @@ export const verify: Handler = async ({ options: given }, io) => {
       io.stdout.write(formatted(options.output, { text: () => networkText(report, painter(io.color.stdout)), data: report }));
       return report.ok ? exitCodes.ok : exitCodes.failed;
     }
-    const report = mapTexts(await verifyCluster(session, { deep, wait }), redact) as VerifyReport;
+    const report = withoutSecrets(await verifyCluster(session, { deep, wait }));
     await session.settleDisplay();
     if (file !== undefined) await writeFile(file, escaped(await formats[format!](report)));
     io.stdout.write(formatted(options.output, { text: () => reportText(report, painter(io.color.stdout)), data: report }));

@@ -74,3 +74,9 @@ test('--events - has standard output to itself, and the result is still shown', 
 test('--events - sends no kubeconfig to standard error', async () => {
   expect([await slipway('kubeconfig', '--events', '-'), io.err()]).toEqual([3, expect.stringContaining('[OUTPUT_CONFLICT]')]);
 });
+
+test('a password that is an ordinary word leaves the fields of a report as they are', async () => {
+  io.secrets = { SLIPWAY_SUDO_PASSWORD: 'VerifyReport' };
+  await slipway('verify', '-o', 'json');
+  expect(documentIn(io.out())).toMatchObject({ kind: 'VerifyReport' });
+});

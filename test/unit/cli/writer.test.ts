@@ -90,6 +90,17 @@ describe('a document', () => {
     expect(shown(document('client-key-data: abc\n'))).toBe('client-key-data: abc\n');
   });
 
+  test('has no secret in a message of one word', () => {
+    expect(JSON.parse(shown(asDocument('json', { evidence: 'password=hunter2' })))).toEqual({ evidence: 'password=***' });
+  });
+
+  test('of what happened keeps codes and names that are the same word as a password, and no text', () => {
+    hide('gathered');
+    const names = { code: 'host.gathered', host: 'gathered', hosts: ['gathered-1'] };
+    const line = jsonLine({ ...names, message: 'gathered', other: ['gathered'], error: 'it is gathered' });
+    expect(JSON.parse(line)).toMatchObject({ ...names, message: '***', other: ['***'], error: 'it is ***' });
+  });
+
   test('of what happened is one line, without secrets', () => {
     const line = jsonLine({ code: 'warning', message: `${hostile} password: hunter2` });
     expect(line.trimEnd()).not.toMatch(/[\u0000-\u001f\u007f-\u009f\u202e]/);
