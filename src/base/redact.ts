@@ -37,6 +37,16 @@ const secretName = `(?:password|passphrase|(?<![a-z0-9])(?:${lastWords}))`;
 /** A switch, and what a hint has in the place of a value. */
 const noSecret = String.raw`(?:true|false|\.\.\.)(?![^\s,])`;
 
+/** A quotation mark in a text that was itself put between quotes, up to three times. */
+const escapedQuote = String.raw`\\{1,7}["']`;
+const anyQuote = String.raw`(?:${escapedQuote}|["'])?`;
+const secretValue = [
+  String.raw`"(?:[^"\\\n]|\\.)+"|'[^'\n]+'`,
+  // Up to the same mark, which the next such value has at the latest; or, cut off, its first word.
+  String.raw`(?<mark>${escapedQuote})(?:[^\n]*?(?<!\\)\k<mark>|[^\s"']+)`,
+  String.raw`[^\s"',;&{}[\]]+`,
+].join('|');
+
 /**
  * Shapes that are secret whatever their value: the first group stays, the second goes. No host can take long with them, nor hide with them
  * more than its own words: they are linear, and end where the secret does.
@@ -50,9 +60,9 @@ const shapes: readonly RegExp[] = [
   // Bootstrap tokens (bootstrap.kubernetes.io: 6 characters, a dot, 16 characters).
   /()((?<![\w.-])[a-z0-9]{6}\.[a-z0-9]{16}(?![\w-]|\.\w))/g,
   /(\bbearer\s+)([\w.~+/=-]{8,})/gi,
-  /(\bauthorization["']?\s*:\s*["']?basic\s+)([\w+/=-]+)/gi,
+  new RegExp(String.raw`(\bauthorization${anyQuote}\s*:\s*${anyQuote}basic\s+)([\w+/=-]+)`, 'gi'),
   // Fields of kubeconfigs, encryption configurations and the like, as YAML, JSON, flags or environment.
-  new RegExp(String.raw`(${secretName}["']?[ \t]*[:=][ \t]*)(?!${noSecret})("(?:[^"\\\n]|\\.)+"|'[^'\n]+'|[^\s"',;&{}[\]]+)`, 'gi'),
+  new RegExp(String.raw`(${secretName}${anyQuote}[ \t]*[:=][ \t]*)(?!${noSecret})(${secretValue})`, 'gi'),
   // Credentials in a URL.
   /(:\/\/[^\s:/?#@"<>]*:)([^\s/?#"<>]+)(?=@)/g,
   // A token in the place of the user.

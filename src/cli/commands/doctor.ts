@@ -9,7 +9,8 @@ import { writePrivateFile } from '../../pki/private-files.ts';
 import { examine } from '../../verbs/doctor.ts';
 import { lockPathOf } from '../../verbs/open/store.ts';
 import { exitCodes } from '../result/exit-code.ts';
-import { logDirectory, runLogsOf } from '../run/log-file.ts';
+import { jsonLine } from '../result/formatted.ts';
+import { entriesOf, logDirectory, runLogsOf } from '../run/log-file.ts';
 import { withSession } from '../run/session.ts';
 import { errorText } from '../result/error-text.ts';
 import { painter } from '../style.ts';
@@ -32,11 +33,12 @@ export const doctor: Handler = async ({ options: given }, io) => {
     const { files, problem } = await examine(session);
     if (problem) io.stderr.write(`${errorText(problem, painter(io.color.stderr), columnsOf(io.stderr))}\n`);
     const unread = problem && { 'unread.txt': `${errorText(problem, painter(false))}\n` };
-    const found = { ...files, ...unread, ...(await ownFiles(options.file, io)) };
-    const entries = Object.entries(found).map(([path, text]) => ({
+    const texts = Object.entries({ ...files, ...unread, ...(await ownFiles(options.file)) });
+    const found = [...texts.map(([path, text]) => [path, escaped(redact(text))] as const), ...(await lastLogs(options.file, io))];
+    const entries = found.map(([path, text]) => ({
       name: `${name}/${path}`,
       mode: 0o600,
-      content: bytesOf(escaped(redact(text))),
+      content: bytesOf(text),
     }));
     const bytes = await Readable.from(tar(entries).read()).pipe(createGzip()).toArray();
     const packed = Buffer.concat(bytes as Buffer[]);
@@ -49,9 +51,15 @@ export const doctor: Handler = async ({ options: given }, io) => {
   });
 };
 
-async function ownFiles(file: string, io: Io): Promise<Record<string, string>> {
-  const runs = await runLogsOf(file, { io, most: RUNS });
-  const paths = [file, lockPathOf(file), ...runs.map((run) => join(logDirectory(io), run))];
+async function ownFiles(file: string): Promise<Record<string, string>> {
+  const paths = [file, lockPathOf(file)];
   const texts = await Promise.all(paths.map((path) => readFile(path, 'utf8').catch(() => '')));
   return Object.fromEntries(paths.map((path, i) => [basename(path), texts[i]!]));
+}
+
+/** Secrets are looked for in the texts of each entry: in its line, what is taken out could take a part of the JSON along. */
+async function lastLogs(file: string, io: Io): Promise<(readonly [name: string, text: string])[]> {
+  const runs = await runLogsOf(file, { io, most: RUNS });
+  const logs = await Promise.all(runs.map((run) => entriesOf(join(logDirectory(io), run)).catch(() => [])));
+  return runs.map((run, i) => [run, logs[i]!.map(jsonLine).join('')]);
 }

@@ -1,13 +1,13 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { isSystemError } from '../../base/errors.ts';
-import { redact } from '../../base/secrets.ts';
+import { withoutSecrets } from '../result/formatted.ts';
 import { escaped } from '../writer.ts';
 import { entriesOf, type Entry } from './log-file.ts';
 
 /** Writes the page of a run. */
 export async function writeReport(path: string, entries: readonly Entry[]): Promise<void> {
-  await writeFile(path, escaped(redact((await import('../result/run-html.ts')).runPage(entries))));
+  await writeFile(path, escaped((await import('../result/run-html.ts')).runPage(withoutSecrets(entries))));
 }
 
 /** The same of a log, in place of the page before, unless the run has begun nothing. Like a log, it is lost where it cannot be written. */

@@ -1,13 +1,14 @@
 import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { Writable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { main } from '../../../src/cli/main.ts';
+import { openLogFile } from '../../../src/cli/run/log-file.ts';
 import type { StampedEvent } from '../../../src/engine/events.ts';
 import { documentIn } from '../../helpers/documents.ts';
 import { loopbackCluster } from '../../helpers/loopback-cluster.ts';
-import { startSshd, type Sshd } from '../../helpers/sshd.ts';
+import { freePort, startSshd, type Sshd } from '../../helpers/sshd.ts';
 import { fakeIo, type FakeIo } from '../../unit/init/io.ts';
 
 let sshd: Sshd;
@@ -25,6 +26,9 @@ beforeEach(async () => {
 });
 
 const slipway = (...words: string[]): Promise<number> => main([...words, '-f', join(directory, 'cluster.yaml')], io);
+
+const nobodyThere = async (): Promise<string> =>
+  loopbackCluster(sshd, [{ name: 'down', role: 'control-plane', ssh: `port: ${await freePort()}` }]);
 
 test('an interrupt between two stages is no mistake of the program', async () => {
   io.stdout = new Writable({
@@ -79,4 +83,16 @@ test('a password that is an ordinary word leaves the fields of a report as they 
   io.secrets = { SLIPWAY_SUDO_PASSWORD: 'VerifyReport' };
   await slipway('verify', '-o', 'json');
   expect(documentIn(io.out())).toMatchObject({ kind: 'VerifyReport' });
+});
+
+test('the logs that doctor packs are still JSON', async () => {
+  await writeFile(join(directory, 'cluster.yaml'), await nobodyThere());
+  const log = openLogFile(io, { verb: 'apply', now: new Date() });
+  log.write({ code: 'opened', file: join(directory, 'cluster.yaml') });
+  log.write({ code: 'warning', message: 'said "token: timeout"' });
+  await log.close();
+  const packed = join(directory, 'doctor.tar.gz');
+  await slipway('doctor', '--output', packed);
+  const { stdout } = await execa('tar', ['-xzOf', packed, '--wildcards', `*/${basename(log.path)}`]);
+  expect(eventsIn(stdout).at(-1)).toMatchObject({ message: 'said "token: ***"' });
 });

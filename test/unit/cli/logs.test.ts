@@ -78,6 +78,17 @@ describe('logs', () => {
     expect((await shown('--report', join(env.XDG_STATE_HOME, 'run.pdf'))).err()).toContain('[REPORT_FORMAT_UNKNOWN]');
   });
 
+  const page = async (): Promise<string> => {
+    const file = join(env.XDG_STATE_HOME, 'run.html');
+    await shown('--report', file);
+    return readFile(file, 'utf8');
+  };
+
+  test('make a page whose tags are whole behind a secret', async () => {
+    await logged('apply', 8, { code: 'step.failed', step, message: 'm', evidence: 'token: abc' }, { code: 'error', message: 'e' });
+    expect(await page()).toContain('<pre>token: ***</pre>');
+  });
+
   test('know what the last whole upgrade of a cluster took', async () => {
     const upgrade = (cluster: string, phase: string, ms: number): Record<string, unknown>[] => [
       { code: 'run.started', verb: 'upgrade', run: 'r', cluster, hosts: ['cp-1', 'w-1'] },
