@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import type { ComponentVersions } from '../artifacts/catalogue.ts';
+import { componentVersions, type ComponentVersions } from '../artifacts/catalogue.ts';
 import { SlipwayError, SlipwayErrors } from '../base/errors.ts';
 import { checkCode } from '../checks/check.ts';
 import { glance, quickVerify, verify as everyCheck, type Answer, type VerifyOptions } from '../checks/verify/index.ts';
@@ -188,6 +188,17 @@ function machinesOf({ cluster, facts, states }: Context): Machine[] {
     const { os, kernel, cpus, memory } = known;
     const programs = states[name]?.artefacts ?? {};
     return [{ name, address, roles, system: os.prettyName, kernel, processors: cpus, memory: memory.total, programs }];
+  });
+}
+
+/** Of a verification that has no answers: one check, which fails and says why. */
+export function unfinishedReport(cluster: Cluster, why: Pick<Answer, 'message' | 'evidence'>, began: Date): VerifyReport {
+  return reportOf([{ id: 'finished', title: 'The verification comes to its end', ok: 'fail', ...why }], {
+    cluster,
+    versions: componentVersions(cluster.kubernetes.version),
+    machines: [],
+    time: began,
+    ms: Date.now() - began.getTime(),
   });
 }
 

@@ -1,7 +1,9 @@
 import { writeFile } from 'node:fs/promises';
 import { extname } from 'node:path';
-import { SlipwayError } from '../../base/errors.ts';
+import { messageOf, SlipwayError } from '../../base/errors.ts';
+import { loadCluster } from '../../config/load.ts';
 import type { Handler } from './command.ts';
+import { errorText, told } from '../result/error-text.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { verifyNetwork } from '../../verbs/verify-network.ts';
 import { networkText } from '../result/network-report.ts';
@@ -10,7 +12,7 @@ import { formatted, withoutSecrets } from '../result/formatted.ts';
 import { withSession } from '../run/session.ts';
 import { painter } from '../style.ts';
 import { escaped } from '../writer.ts';
-import { verify as verifyCluster, type VerifyReport } from '../../verbs/verify.ts';
+import { unfinishedReport, verify as verifyCluster, type VerifyReport } from '../../verbs/verify.ts';
 import { junit, reportText } from '../result/verify-report.ts';
 
 /** Checks that the cluster really works, or with --network that the hosts reach each other: exit code 1 when a check fails. */
@@ -29,7 +31,14 @@ export const verify: Handler = async ({ options: given }, io) => {
       hint: 'slipway verify --network -o json > network.json',
     });
   }
-  return withSession('verify', { options, io }, async (session) => {
+  const loaded = await loadCluster(options.file);
+  const began = new Date();
+  const keep = async (report: VerifyReport): Promise<void> => {
+    if (file !== undefined) await writeFile(file, escaped(await formats[format!](report)));
+  };
+  // What stays when this is killed, in place of the report of another day.
+  await keep(unfinishedReport(loaded.cluster, { message: 'it is still at work, or was killed' }, began));
+  return withSession('verify', { options, io, loaded }, async (session) => {
     if (network) {
       const report = await verifyNetwork(session);
       await session.settleDisplay();
@@ -38,9 +47,14 @@ export const verify: Handler = async ({ options: given }, io) => {
     }
     const report = withoutSecrets(await verifyCluster(session, { deep, wait }));
     await session.settleDisplay();
-    if (file !== undefined) await writeFile(file, escaped(await formats[format!](report)));
+    await keep(report);
     io.stdout.write(formatted(options.output, { text: () => reportText(report, painter(io.color.stdout)), data: report }));
     return report.ok ? exitCodes.ok : exitCodes.failed;
+  }).catch(async (error: unknown) => {
+    const why = { message: messageOf(told(error)), evidence: errorText(told(error), painter(false)) };
+    // The first error is the one to tell.
+    await keep(withoutSecrets(unfinishedReport(loaded.cluster, why, began))).catch(() => {});
+    throw error;
   });
 };
 

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { Writable } from 'node:stream';
@@ -95,4 +96,32 @@ test('the logs that doctor packs are still JSON', async () => {
   await slipway('doctor', '--output', packed);
   const { stdout } = await execa('tar', ['-xzOf', packed, '--wildcards', `*/${basename(log.path)}`]);
   expect(eventsIn(stdout).at(-1)).toMatchObject({ message: 'said "token: ***"' });
+});
+
+test.each(['json', 'xml', 'html'])('verify replaces the report of another day when no host can be read: %s', async (format) => {
+  await writeFile(join(directory, 'cluster.yaml'), await nobodyThere());
+  const file = join(directory, `verify.${format}`);
+  await writeFile(file, 'green');
+  expect(await slipway('verify', '--report', file)).toBe(4);
+  const report = await readFile(file, 'utf8');
+  expect(report).toContain('REMOTE_UNREACHABLE');
+  if (format === 'json') expect(documentIn(report)).toMatchObject({ ok: false, checks: [{ id: 'finished', ok: 'fail' }] });
+});
+
+test('the report of verify fails while it is at work, and after an interrupt', async () => {
+  const file = join(directory, 'verify.xml');
+  await writeFile(file, 'green');
+  let meanwhile = '';
+  io.stdout = new Writable({
+    write(line: Buffer, _encoding, done) {
+      if (line.includes('host.gathered')) {
+        meanwhile = readFileSync(file, 'utf8');
+        io.interrupt();
+      }
+      done();
+    },
+  });
+  expect(await slipway('verify', '--report', file, '--events', '-')).toBe(130);
+  expect(meanwhile).toContain('failures="1"');
+  expect(await readFile(file, 'utf8')).toMatch(/<failure message="[^"]*interrupted/);
 });
