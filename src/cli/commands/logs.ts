@@ -4,7 +4,7 @@ import { plainRenderer } from '../render/plain.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import type { Document } from '../result/documents.ts';
 import { asDocument, formatted } from '../result/formatted.ts';
-import { entriesOf, logDirectory, onlyLooked, runLogs, verbOf, type Entry } from '../run/log-file.ts';
+import { entriesOf, failureText, logDirectory, onlyLooked, runLogs, verbOf, type Entry, type Failure } from '../run/log-file.ts';
 import { writeReport } from '../run/report.ts';
 import { seconds, table } from '../style.ts';
 import { columnsOf, continued } from '../writer.ts';
@@ -52,13 +52,19 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
   else {
     const { handle } = plainRenderer(io.stdout, { verbose: options['verbose'] === true });
     for (const entry of entries) {
-      if (entry.code === 'error') io.stdout.write(`error: ${continued(entry.message)}\n`);
+      if (entry.code === 'error') io.stdout.write(errorLines(entry));
       else if (entry.code !== 'opened' && entry.code !== 'ended' && entry.code !== 'remote' && entry.code !== 'display') handle(entry);
     }
     io.stderr.write(`All of it: ${join(directory, file)}\n`);
   }
   return exitCodes.ok;
 };
+
+function errorLines(failure: Failure): string {
+  const { evidence, hint } = failure;
+  const said = [failureText(failure), ...(evidence ? [evidence] : [])].join('\n');
+  return `error: ${continued(said)}\n${hint ? `  next: ${continued(hint)}\n` : ''}`;
+}
 
 async function refuseReport(file: string): Promise<void> {
   if (extname(file) !== '.html') {

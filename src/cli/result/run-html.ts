@@ -1,6 +1,6 @@
 import { groupBy } from '../../base/group.ts';
 import type { EngineEvent } from '../../engine/events.ts';
-import type { Entry } from '../run/log-file.ts';
+import { failureText, type Entry } from '../run/log-file.ts';
 import { seconds } from '../style.ts';
 import { htmlPage, moment } from './html.ts';
 
@@ -18,7 +18,16 @@ export function runPage(entries: readonly Entry[]): string {
     entries.filter((entry): entry is Extract<EngineEvent, { code: C }> & { time: string } => entry.code === code);
   const [started] = of('run.started');
   const [finished] = of('run.finished');
-  const failures = entries.flatMap((entry) => (entry.code === 'error' ? [entry.message.split('\n')[0]!] : []));
+  const opened = entries.find((entry) => entry.code === 'opened');
+  const failed = of('step.failed').map(({ step, message, evidence }) => ({ ...step, message, evidence }));
+  const failures = entries
+    .filter((entry) => entry.code === 'error')
+    .map((error) => ({
+      message: failureText(error).split('\n')[0]!,
+      hint: error.hint,
+      // That of a step stands with the step.
+      evidence: failed.some(({ evidence }) => evidence === error.evidence) ? undefined : error.evidence,
+    }));
   const ok = finished?.ok === true && failures.length === 0;
   const steps = of('step.done').map(({ time, ms, step: { host, phase } }): Done => {
     const to = Date.parse(time);
@@ -31,8 +40,8 @@ export function runPage(entries: readonly Entry[]): string {
   const phases = [...groupBy(steps, ({ phase }) => phase)].map(([id, done]) => ({ id, name: titles.get(id) ?? id, ...spanOf(done) }));
   const share = (ms: number): string => ((ms / Math.max(1, whole.to - whole.from)) * 100).toFixed(1);
   return htmlPage('run', {
-    cluster: started?.cluster ?? entries.find((entry) => entry.code === 'opened')?.cluster,
-    verb: started?.verb,
+    cluster: started?.cluster ?? opened?.cluster,
+    verb: started?.verb ?? opened?.verb,
     verdict: ok ? 'Done' : finished === undefined && failures.length === 0 ? 'Not finished' : 'Failed',
     ok,
     when: entries[0] === undefined ? undefined : moment(entries[0].time),
@@ -40,7 +49,7 @@ export function runPage(entries: readonly Entry[]): string {
     hosts: started?.hosts.join(', '),
     steps: steps.length,
     failures,
-    failed: of('step.failed').map(({ step, message, evidence }) => ({ ...step, message, evidence })),
+    failed,
     phases: phases.map(({ name, from, to }) => ({
       name,
       took: seconds(to - from),

@@ -17,12 +17,24 @@ export interface LogFile {
 /** What a log has in a line: an event of the engine, an error, that the work has ended without one, or what was done on a host. */
 export type Entry = { time: string } & (
   | EngineEvent
-  | { code: 'opened'; cluster: string }
-  | { code: 'error'; message: string }
+  | { code: 'opened'; cluster: string; verb?: string }
+  | ({ code: 'error' } & Readonly<Failure>)
   | { code: 'ended' }
   | { code: 'remote' }
   | { code: 'display' }
 );
+
+/** An error in a log. Of one that nobody expected the message is its stack. */
+export interface Failure {
+  message: string;
+  host?: string | undefined;
+  hint?: string | undefined;
+  evidence?: string | undefined;
+  stack?: string;
+}
+
+/** What happened, and where unless that says it. */
+export const failureText = ({ host, message }: Failure): string => (host && !message.includes(host) ? `${host}: ${message}` : message);
 
 /** Under the user's state directory (XDG Base Directory Specification). */
 export function logDirectory({ env }: Pick<Io, 'env'>): string {
@@ -59,6 +71,7 @@ export async function entriesOf(path: string): Promise<Entry[]> {
 /** What the first line of a log says: whose run it was. */
 export interface Opened {
   code: 'opened';
+  verb: string;
   cluster: string;
   /** The cluster file, absolute. */
   file: string;

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { SlipwayErrors } from '../../base/errors.ts';
+import { isSlipwayError, SlipwayErrors } from '../../base/errors.ts';
 import { ownVersion } from '../../base/package-root.ts';
 import { loadCluster } from '../../config/load.ts';
 import type { LoadedCluster } from '../../config/parse.ts';
@@ -17,7 +17,7 @@ import { told } from '../result/error-text.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { eventOutlets } from './events.ts';
 import { stopOnInterrupt } from './interrupt.ts';
-import { openLogFile, reportPathOf, type LogFile, type Opened } from './log-file.ts';
+import { openLogFile, reportPathOf, type Failure, type LogFile, type Opened } from './log-file.ts';
 import { keepReport } from './report.ts';
 
 export interface SessionOptions {
@@ -49,7 +49,7 @@ export async function withSession(
   const limit = limitTo(loaded.cluster, options.limit);
   if (options.events !== undefined && options.events !== '-') await refuseUnwritable(options.events, '--events');
   const log = openLogFile(io, { verb, now: new Date() });
-  log.write({ code: 'opened', cluster: loaded.cluster.name, file: resolve(options.file), version: ownVersion() } satisfies Opened);
+  log.write({ code: 'opened', verb, cluster: loaded.cluster.name, file: resolve(options.file), version: ownVersion() } satisfies Opened);
   const renderer = await createRenderer(io, { ...options, onFault: (message) => log.write({ code: 'display', message }) });
   const outlets = eventOutlets({ renderer, log, events: options.events, stdout: io.events ?? io.stdout });
   const interrupt = stopOnInterrupt(io, { stopping: () => renderer.stopping(), logPath: log.path });
@@ -68,12 +68,14 @@ export async function withSession(
     const settleDisplay = (): Promise<void> => renderer.settle();
     const end = (): Promise<number> => settleDisplay().then(() => performance.now() - start);
     const session: CommandSession = { ...open, verb, logPath: log.path, settleDisplay, end };
-    const code = await logged(log, () => work(session));
+    const code = await work(session);
+    log.write({ code: 'ended' });
     outcome = { ok: code === exitCodes.ok || code === exitCodes.pending };
     return code;
   } catch (error) {
     outcome = { ok: false, error: errorDocument(told(error), log.path).error.code };
-    throw error;
+    logError(log, error);
+    throw Object.assign(error as object, { logPath: log.path });
   } finally {
     await renderer.stop();
     await open?.close();
@@ -85,14 +87,13 @@ export async function withSession(
   }
 }
 
-async function logged(log: LogFile, work: () => Promise<number>): Promise<number> {
-  try {
-    const result = await work();
-    log.write({ code: 'ended' });
-    return result;
-  } catch (error) {
-    const all = error instanceof SlipwayErrors ? [error, ...error.errors] : [error];
-    for (const each of all) log.write({ code: 'error', message: String(each instanceof Error ? each.stack : each) });
-    throw Object.assign(error as object, { logPath: log.path });
+function logError(log: LogFile, error: unknown): void {
+  for (const each of error instanceof SlipwayErrors ? [error, ...error.errors] : [error]) {
+    const stack = String(each instanceof Error ? each.stack : each);
+    const known = told(each);
+    const about: Failure = isSlipwayError(known)
+      ? { message: known.message, host: known.where.host, hint: known.hint, evidence: known.evidence, stack }
+      : { message: stack };
+    log.write({ code: 'error', ...about });
   }
 }

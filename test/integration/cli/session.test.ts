@@ -125,3 +125,9 @@ test('the report of verify fails while it is at work, and after an interrupt', a
   expect(meanwhile).toContain('failures="1"');
   expect(await readFile(file, 'utf8')).toMatch(/<failure message="[^"]*interrupted/);
 });
+
+test('the log has the reason why a cluster could not be opened, and the way out', async () => {
+  await slipway('apply', '--skip-check', 'prots');
+  await main(['logs', 'last'], io);
+  expect(io.out()).toContain('error: there is no check prots\n  next: did you mean ports?\n');
+});

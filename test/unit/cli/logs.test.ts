@@ -89,6 +89,12 @@ describe('logs', () => {
     expect(await page()).toContain('<pre>token: ***</pre>');
   });
 
+  test('tell an error with its host, its evidence and the way out', async () => {
+    await logged('apply', 8, { code: 'error', message: 'no room', host: 'w-1', evidence: '99%', hint: 'make some' });
+    expect((await shown('last')).out()).toBe('error: w-1: no room\n    | 99%\n  next: make some\n');
+    expect(await page()).toMatch(/w-1: no room<\/p>\s*<pre>99%<\/pre>\s*<p>Next: make some/);
+  });
+
   test('know what the last whole upgrade of a cluster took', async () => {
     const upgrade = (cluster: string, phase: string, ms: number): Record<string, unknown>[] => [
       { code: 'run.started', verb: 'upgrade', run: 'r', cluster, hosts: ['cp-1', 'w-1'] },
