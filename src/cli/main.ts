@@ -86,8 +86,9 @@ async function failed(thrown: unknown, call: Call): Promise<number> {
   const { io } = call;
   const error = told(thrown);
   io.stderr.write(`${errorText(error, painter(io.color.stderr), columnsOf(io.stderr))}\n`);
-  const logPath = typeof thrown === 'object' && thrown !== null && 'logPath' in thrown ? String(thrown.logPath) : undefined;
+  const { logPath, reportPath } = (thrown ?? {}) as { logPath?: string; reportPath?: string };
   if (logPath) io.stderr.write(`  log: ${logPath}\n`);
+  if (reportPath) io.stderr.write(`  report: ${reportPath}\n`);
   await tellPrograms(error, call, logPath);
   return exitCodeFor(error);
 }

@@ -4,6 +4,7 @@ import { isSlipwayError, SlipwayErrors } from '../../base/errors.ts';
 import { ownVersion } from '../../base/package-root.ts';
 import { loadCluster } from '../../config/load.ts';
 import type { LoadedCluster } from '../../config/parse.ts';
+import type { Emit } from '../../engine/events.ts';
 import { localUser } from '../../remote/local-user.ts';
 import { openCluster, type OpenCluster } from '../../verbs/open/cluster.ts';
 import { limitTo } from '../../verbs/open/limit.ts';
@@ -18,14 +19,14 @@ import { exitCodes } from '../result/exit-code.ts';
 import { eventOutlets } from './events.ts';
 import { stopOnInterrupt } from './interrupt.ts';
 import { openLogFile, reportPathOf, type Failure, type LogFile, type Opened } from './log-file.ts';
-import { keepReport } from './report.ts';
+import { dropReport, keepReport } from './report.ts';
 
 export interface SessionOptions {
   options: GlobalOptions;
   io: Io;
   /** The cluster as its file is going to say, where the verb changes it. Default: as it says. */
   loaded?: LoadedCluster;
-  /** A page of the run is kept, however it ends. */
+  /** A page of the run is kept, also when it fails; its errors tell where. */
   reported?: boolean;
 }
 
@@ -52,13 +53,23 @@ export async function withSession(
   log.write({ code: 'opened', verb, cluster: loaded.cluster.name, file: resolve(options.file), version: ownVersion() } satisfies Opened);
   const renderer = await createRenderer(io, { ...options, onFault: (message) => log.write({ code: 'display', message }) });
   const outlets = eventOutlets({ renderer, log, events: options.events, stdout: io.events ?? io.stdout });
+  const reportPath = reportPathOf(loaded.cluster.name, io);
+  let isPageOld = reported;
+  const emit: Emit = (event) => {
+    if (isPageOld && event.code === 'step.started') {
+      isPageOld = false;
+      dropReport(reportPath);
+    }
+    outlets.emit(event);
+  };
   const interrupt = stopOnInterrupt(io, { stopping: () => renderer.stopping(), logPath: log.path });
   const begun = performance.now();
   let open: OpenCluster | undefined;
   let outcome: { ok: boolean; error?: string } = { ok: false };
+  let failure: object | undefined;
   try {
     open = await openCluster({
-      ...{ loaded, verb, limit, file: options.file, skipCheck: options.skipCheck, env: io.env, emit: outlets.emit, stop: interrupt.signal },
+      ...{ loaded, verb, limit, file: options.file, skipCheck: options.skipCheck, env: io.env, emit, stop: interrupt.signal },
       operator: `${localUser().username}@${hostname()}`,
       prompts: prompts(io, { options, settle: () => renderer.settle() }),
       passphrase: () => askPassphrase('known', { options, io, of: 'state' }),
@@ -75,7 +86,8 @@ export async function withSession(
   } catch (error) {
     outcome = { ok: false, error: errorDocument(told(error), log.path).error.code };
     logError(log, error);
-    throw Object.assign(error as object, { logPath: log.path });
+    failure = Object.assign(error as object, { logPath: log.path });
+    throw error;
   } finally {
     await renderer.stop();
     await open?.close();
@@ -83,7 +95,8 @@ export async function withSession(
     interrupt.end();
     await outlets.close();
     await log.close();
-    if (reported) await keepReport(reportPathOf(loaded.cluster.name, io), log.path);
+    const isKept = reported && (await keepReport(reportPath, log.path));
+    if (isKept && failure) Object.assign(failure, { reportPath });
   }
 }
 

@@ -1,11 +1,13 @@
-import { readFileSync } from 'node:fs';
-import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 import { Writable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { execa } from 'execa';
+import { globalOptions } from '../../../src/cli/commands/options.ts';
 import { main } from '../../../src/cli/main.ts';
-import { openLogFile } from '../../../src/cli/run/log-file.ts';
+import { openLogFile, reportPathOf } from '../../../src/cli/run/log-file.ts';
+import { withSession } from '../../../src/cli/run/session.ts';
 import type { StampedEvent } from '../../../src/engine/events.ts';
 import { documentIn } from '../../helpers/documents.ts';
 import { loopbackCluster } from '../../helpers/loopback-cluster.ts';
@@ -130,4 +132,23 @@ test('the log has the reason why a cluster could not be opened, and the way out'
   await slipway('apply', '--skip-check', 'prots');
   await main(['logs', 'last'], io);
   expect(io.out()).toContain('error: there is no check prots\n  next: did you mean ports?\n');
+});
+
+test('the page of the run before goes with the first step, and a failure tells where the new one is', async () => {
+  let page = '';
+  const there: boolean[] = [];
+  const options = globalOptions({ file: join(directory, 'cluster.yaml') });
+  const error = await withSession('apply', { options, io, reported: true }, async ({ cluster, emit }) => {
+    page = reportPathOf(cluster.name, io);
+    await mkdir(dirname(page), { recursive: true });
+    await writeFile(page, 'green');
+    emit({ code: 'stage', stage: 'run' });
+    there.push(existsSync(page));
+    emit({ code: 'step.started', step: { id: 'up/p/x', host: 'up', phase: 'p', summary: 'do', kind: 'script' } });
+    there.push(existsSync(page));
+    throw new Error('broken');
+  }).catch((thrown: unknown) => thrown);
+  expect(there).toEqual([true, false]);
+  expect(error).toHaveProperty('reportPath', page);
+  expect(await readFile(page, 'utf8')).toContain('Failed');
 });
