@@ -48,8 +48,7 @@ export async function verify(open: OpenCluster, options: Asked): Promise<VerifyR
 }
 
 /** What a verb that only looks begins with. */
-export async function readAll({ emit, lock, cluster, gather }: OpenCluster): Promise<Context> {
-  emit({ code: 'run.started', verb: 'verify', run: lock.run, cluster: cluster.name, hosts: cluster.hosts.map(({ name }) => name) });
+export async function readAll({ emit, gather }: OpenCluster): Promise<Context> {
   emit({ code: 'stage', stage: 'gather' });
   return (await gather({ without: 'telling' })).context;
 }

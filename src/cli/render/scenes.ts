@@ -33,10 +33,10 @@ export function passing(board: Board, title: string): Scene {
   };
 }
 
-/** Which hosts have not answered yet. */
-export function reading(board: Board): Scene {
+/** Which hosts have not answered yet. `known`: those of a run that has started before. */
+export function reading(board: Board, known: readonly string[]): Scene {
   const line = board.add('gather', 'Reading the hosts');
-  let all: readonly string[] = [];
+  let all = known;
   const heard = new Set<string>();
   line.begin();
   return {

@@ -27,6 +27,7 @@ export function terminalRenderer(out: Writable, options: { color: boolean }): Re
   const place = placeOn(out);
   const running = runningSteps();
   let verb = '';
+  let hosts: readonly string[] = [];
   let plan: Plan | undefined;
   let current: Shown | undefined;
   let over: Promise<void> = Promise.resolve();
@@ -90,7 +91,7 @@ export function terminalRenderer(out: Writable, options: { color: boolean }): Re
   };
 
   const show = (stage: Stage, detail: string | undefined): void => {
-    if (stage === 'gather') open(reading);
+    if (stage === 'gather') open((board) => reading(board, hosts));
     else if (stage === 'run' && plan) {
       const made = plan;
       open((board) => working(board, made));
@@ -104,7 +105,7 @@ export function terminalRenderer(out: Writable, options: { color: boolean }): Re
     handle(event: EngineEvent) {
       if (fault) throw fault.error;
       running.handle(event);
-      if (event.code === 'run.started') ({ verb } = event);
+      if (event.code === 'run.started') ({ verb, hosts } = event);
       else if (event.code === 'plan.made') ({ plan } = event);
       else if (event.code === 'warning')
         place.say(

@@ -92,6 +92,7 @@ export async function openCluster({
   /** Normalised name to the name in the file, as the hosts were read last. */
   let loadedName = new Map<string, string>();
   const run = randomBytes(6).toString('hex');
+  let started = false;
   const stats: Record<string, RunnerStats> = {};
   const connect = async (host: string, inFile: string): Promise<Runner> => {
     const opened = await fleet.runner(inFile);
@@ -112,7 +113,9 @@ export async function openCluster({
     lock: { run, operator, verb: `slipway ${verb}`, since: new Date().toISOString() },
     gather: async ({ reach, without, restoredEtcd, strangers } = {}) => {
       const { needed, useful, observers } = hostsToRead(cluster, limit, reach);
-      emit({ code: 'run.started', verb, run, cluster: cluster.name, hosts: [...needed, ...useful, ...observers].map(({ name }) => name) });
+      const hosts = [...needed, ...useful, ...observers].map(({ name }) => name);
+      if (!started) emit({ code: 'run.started', verb, run, cluster: cluster.name, hosts });
+      started = true;
       const gathered = await gather({
         ...{ cluster, limit, reach, without, restoredEtcd, store, state, render, emit },
         // What hosts have called themselves before does not decide who is asked.

@@ -9,6 +9,7 @@ import { main } from '../../../src/cli/main.ts';
 import { openLogFile, reportPathOf } from '../../../src/cli/run/log-file.ts';
 import { withSession } from '../../../src/cli/run/session.ts';
 import type { StampedEvent } from '../../../src/engine/events.ts';
+import { readAll } from '../../../src/verbs/verify.ts';
 import { documentIn } from '../../helpers/documents.ts';
 import { loopbackCluster } from '../../helpers/loopback-cluster.ts';
 import { freePort, startSshd, type Sshd } from '../../helpers/sshd.ts';
@@ -151,4 +152,14 @@ test('the page of the run before goes with the first step, and a failure tells w
   expect(there).toEqual([true, false]);
   expect(error).toHaveProperty('reportPath', page);
   expect(await readFile(page, 'utf8')).toContain('Failed');
+});
+
+test('a run starts once, however often it reads the hosts', async () => {
+  const events = join(directory, 'events.ndjson');
+  await withSession('verify', { options: globalOptions({ file: join(directory, 'cluster.yaml'), events }), io }, async (session) => {
+    await readAll(session);
+    await readAll(session);
+    return 0;
+  });
+  expect(eventsIn(await readFile(events, 'utf8')).filter(({ code }) => code === 'run.started')).toHaveLength(1);
 });
