@@ -41,8 +41,9 @@ export const upgrade: Handler = async ({ options: given }, io) => {
   const { cluster, ...parsed } = parseCluster(edit(before), options.file);
   const loaded = { ...parsed, cluster: { ...cluster, rollout: { ...cluster.rollout, ...rollout } } };
   const note = await lastUpgrade(io, cluster.name);
-  return withSession('upgrade', { options, io, loaded }, async (session) => {
-    if (given['plan'] === true) {
+  const looking = given['plan'] === true ? 'only' : undefined;
+  return withSession('upgrade', { options, io, loaded, looking }, async (session) => {
+    if (looking) {
       const { plan, diffs, document: data } = await planUpgrade(session, { ...options, upgrading });
       await session.settleDisplay();
       const shown = (): string =>
@@ -81,15 +82,20 @@ function rolloutOption(nodes: string | undefined): Partial<Cluster['rollout']> {
   });
 }
 
-/** What runs decides where a cluster goes: its file may say what an upgrade did not come to. Throws NOTHING_TO_UPGRADE, NOTHING_TO_ROLL_BACK (refused). */
+/** What runs decides where a cluster goes: its file may say what an upgrade did not come to. */
 async function proposed({ options, io }: SessionOptions, where: 'next' | 'back'): Promise<string> {
-  let ways!: ReturnType<typeof waysFrom>;
-  await withSession('upgrade', { options: { ...options, events: undefined }, io }, async (session) => {
+  let version!: string;
+  await withSession('upgrade', { options, io, looking: 'ahead' }, async (session) => {
     const { context } = await session.gather({ without: 'telling' });
     await session.settleDisplay();
-    ways = waysFrom(context);
+    version = versionAmong(waysFrom(context), where);
     return exitCodes.ok;
   });
+  return version;
+}
+
+/** Throws NOTHING_TO_UPGRADE, NOTHING_TO_ROLL_BACK (refused). */
+function versionAmong(ways: ReturnType<typeof waysFrom>, where: 'next' | 'back'): string {
   const found = ways[where];
   if (found !== undefined) return found;
   if (where === 'back')

@@ -52,7 +52,7 @@ export const runLogs = async (io: Pick<Io, 'env'>): Promise<string[]> =>
 export const verbOf = (file: string): string => (/T\d+-(.*)-[0-9a-f]+\.ndjson$/.exec(file)?.[1] ?? '').replaceAll('-', ' ');
 
 /** They are what somebody runs after a failure, and must not hide it. */
-const LOOKING = ['status', 'verify', 'plan', 'doctor', 'certs status', 'kubeconfig'];
+const LOOKING = ['status', 'verify', 'plan', 'upgrade plan', 'doctor', 'certs status', 'kubeconfig'];
 
 /** Whether a log is of a command that changes no host. */
 export const onlyLooked = (file: string): boolean => LOOKING.includes(verbOf(file));

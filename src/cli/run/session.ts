@@ -28,6 +28,8 @@ export interface SessionOptions {
   loaded?: LoadedCluster;
   /** A page of the run is kept, also when it fails; its errors tell where. */
   reported?: boolean;
+  /** Only looks at what the verb would do, and is logged as `VERB plan`; `ahead`: for a session that follows, whose events are the ones to tell. */
+  looking?: 'only' | 'ahead' | undefined;
 }
 
 /** One verb at a terminal: its cluster, opened, and the display. */
@@ -43,16 +45,16 @@ export interface CommandSession extends OpenCluster {
 /** Opens a cluster for one verb, shows and records what happens, and closes everything again. The work returns the exit code; its errors tell where the log is. */
 export async function withSession(
   verb: string,
-  { options, io, loaded: given, reported = false }: SessionOptions,
+  { options, io, loaded: given, reported = false, looking }: SessionOptions,
   work: (session: CommandSession) => Promise<number>,
 ): Promise<number> {
   const loaded = given ?? (await loadCluster(options.file));
   const limit = limitTo(loaded.cluster, options.limit);
   if (options.events !== undefined && options.events !== '-') await refuseUnwritable(options.events, '--events');
-  const log = openLogFile(io, { verb, now: new Date() });
+  const log = openLogFile(io, { verb: looking ? `${verb} plan` : verb, now: new Date() });
   log.write({ code: 'opened', verb, cluster: loaded.cluster.name, file: resolve(options.file), version: ownVersion() } satisfies Opened);
   const renderer = await createRenderer(io, { ...options, onFault: (message) => log.write({ code: 'display', message }) });
-  const outlets = eventOutlets({ renderer, log, events: options.events, stdout: io.events ?? io.stdout });
+  const outlets = eventOutlets({ renderer, log, events: options.events, stdout: io.events ?? io.stdout, preliminary: looking === 'ahead' });
   const reportPath = reportPathOf(loaded.cluster.name, io);
   let isPageOld = reported;
   const emit: Emit = (event) => {

@@ -8,6 +8,7 @@ import { globalOptions } from '../../../src/cli/commands/options.ts';
 import { main } from '../../../src/cli/main.ts';
 import { openLogFile, reportPathOf } from '../../../src/cli/run/log-file.ts';
 import { withSession } from '../../../src/cli/run/session.ts';
+import { loadCluster } from '../../../src/config/load.ts';
 import type { StampedEvent } from '../../../src/engine/events.ts';
 import { readAll } from '../../../src/verbs/verify.ts';
 import { documentIn } from '../../helpers/documents.ts';
@@ -162,4 +163,19 @@ test('a run starts once, however often it reads the hosts', async () => {
     return 0;
   });
   expect(eventsIn(await readFile(events, 'utf8')).filter(({ code }) => code === 'run.started')).toHaveLength(1);
+});
+
+test('an upgrade that finds nowhere to go has failed, says so in its events, and hides no run before it', async () => {
+  const log = openLogFile(io, { verb: 'upgrade', now: new Date(0) });
+  log.write({ code: 'error', message: 'stopped halfway' });
+  await log.close();
+  const events = join(directory, 'events.ndjson');
+  await writeFile(events, '{"code":"run.finished","ok":true}\n');
+  await slipway('upgrade', '--rollback', '--events', events);
+  expect(eventsIn(await readFile(events, 'utf8')).at(-1)).toMatchObject({ ok: false, error: 'NOTHING_TO_ROLL_BACK' });
+  await main(['logs'], io);
+  expect(io.out()).toMatch(/upgrade plan +failed/);
+  await slipway('upgrade', '--plan', '--to', (await loadCluster(join(directory, 'cluster.yaml'))).cluster.kubernetes.version);
+  await main(['logs', 'last'], io);
+  expect(io.out()).toContain('stopped halfway');
 });

@@ -73,6 +73,24 @@ describe('what happens in a run', () => {
     expect(statSync(file).mode & 0o777).toBe(0o600);
   });
 
+  test.each([
+    [true, 0],
+    [false, 2],
+  ])('that another is to follow is told only when it fails: ok %s', async (ok, lines) => {
+    const stdout = kept();
+    const { emit, close } = eventOutlets({
+      renderer: { handle: () => {} },
+      log: { write: () => {} },
+      events: '-',
+      stdout: stdout.stream,
+      preliminary: true,
+    });
+    emit(warning);
+    emit({ code: 'run.finished', ok, ms: 1, stats: {} });
+    await close();
+    expect(stdout.text().split('\n')).toHaveLength(lines + 1);
+  });
+
   test('reaches standard output with -, which stays open for the result', async () => {
     expect((await told('-')).stdout.trim().split('\n')).toHaveLength(2);
   });
