@@ -33,6 +33,9 @@ export function runPage(entries: readonly Entry[]): string {
     const to = Date.parse(time);
     return { host, phase, from: to - ms, to };
   });
+  // They took their time, but nothing of them is left.
+  const doneIds = new Set(of('step.done').map(({ step }) => step.id));
+  const undone = of('step.undone').filter(({ step }) => doneIds.has(step.id)).length;
   const whole = spanOf(steps);
   // Of the plan a log has its phases and what is due, and not the steps themselves.
   const [planned] = of('plan.made') as readonly { phases?: readonly { id: string; title: string }[] }[];
@@ -47,7 +50,8 @@ export function runPage(entries: readonly Entry[]): string {
     when: entries[0] === undefined ? undefined : moment(entries[0].time),
     took: finished === undefined ? undefined : seconds(finished.ms),
     hosts: started?.hosts.join(', '),
-    steps: steps.length,
+    steps: steps.length - undone,
+    undone,
     failures,
     failed,
     phases: phases.map(({ name, from, to }) => ({

@@ -95,6 +95,12 @@ describe('logs', () => {
     expect(await page()).toMatch(/w-1: no room<\/p>\s*<pre>99%<\/pre>\s*<p>Next: make some/);
   });
 
+  test('make a page that does not count as done what was put back', async () => {
+    const done = [step, { ...step, id: 'other' }].map((one) => ({ code: 'step.done', step: one, ms: 1 }));
+    await logged('apply', 8, ...done, { code: 'step.undone', step });
+    expect(await page()).toContain('<dd>1 done, 1 put back</dd>');
+  });
+
   test('know what the last whole upgrade of a cluster took', async () => {
     const upgrade = (cluster: string, phase: string, ms: number): Record<string, unknown>[] => [
       { code: 'run.started', verb: 'upgrade', run: 'r', cluster, hosts: ['cp-1', 'w-1'] },
