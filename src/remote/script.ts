@@ -35,9 +35,17 @@ export function greetingCommandLine(become: Become, marker: string): string {
   return shellCommand(become, marker, greeting);
 }
 
+/**
+ * What scripts call is mostly written in Go and ends at once; a tenth of such a call or more is spent collecting garbage that its end would free. The
+ * limit keeps one that reads much from taking five times as much.
+ *
+ * @see https://go.dev/doc/gc-guide
+ */
+const BRIEF_GO = ['GOGC=400', 'GOMEMLIMIT=1GiB'];
+
 function shellCommand(become: Become, marker: string, program: string): string {
   const user = become === 'login-user' ? ['HOME="$HOME"'] : ['HOME=/root', 'USER=root', 'LOGNAME=root'];
-  const clean = ['env', '-i', `PATH=${REMOTE_PATH}`, 'LC_ALL=C', ...user];
+  const clean = ['env', '-i', `PATH=${REMOTE_PATH}`, 'LC_ALL=C', ...BRIEF_GO, ...user];
   // No -S: some versions of the env(1) written in Rust take it for their own, wherever it stands. No -p '': sudo's prompt goes to standard error before our marker, and some implementations of sudo do not know the option.
   const sudo = { 'login-user': [], root: [], sudo: ['sudo', '-n'], 'sudo-password': ['sudo', '-k', '--stdin'] }[become];
   const outer = sudo.length === 0 ? [] : ['env', '-i', `PATH=${REMOTE_PATH}`, 'LC_ALL=C', ...sudo];

@@ -31,6 +31,8 @@ describe('a script on a real OpenSSH server', () => {
   test('has a clean environment', async () => {
     const { stdout } = await runner.run('env | sort | grep -v -e ^PWD= -e ^SHLVL= -e ^_= -e ^OLDPWD=; umask; pwd');
     expect(stdout.split('\n')).toEqual([
+      'GOGC=400',
+      'GOMEMLIMIT=1GiB',
       'HOME=' + (sshd.target().user === 'root' ? '/root' : process.env.HOME),
       'LC_ALL=C',
       ...(sshd.target().user === 'root' ? ['LOGNAME=root'] : []),

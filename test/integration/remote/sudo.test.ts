@@ -75,6 +75,8 @@ describe('the sudo of this machine', () => {
     const { stdout } = await runner.run('id -u; env | sort | grep -v -e ^PWD= -e ^SHLVL= -e ^_= -e ^OLDPWD=');
     expect(stdout.split('\n')).toEqual([
       '0',
+      'GOGC=400',
+      'GOMEMLIMIT=1GiB',
       'HOME=/root',
       'LC_ALL=C',
       'LOGNAME=root',
