@@ -57,7 +57,7 @@ function dnsCacheOn(context: Context, host: Host): Desired[] {
   // At once, so that the kubelet notices what comes into them.
   const directories = wanted.filter(({ action }) => action.kind === 'directory');
   const needs = directories.map(({ id }) => id);
-  if (wanted.length > 0 || stateOf(context, host).files[DNS_CACHE_FILE] === undefined)
+  if (wanted.length > 0 || context.keepsSpecifications || stateOf(context, host).files[DNS_CACHE_FILE] === undefined)
     return wanted.map((step) => (directories.includes(step) ? step : waiting({ ...step, lane: 'images' }, { needs })));
   return [
     {

@@ -22,6 +22,7 @@ export interface Known {
   /** As in the context of phases. */
   limit?: readonly string[] | undefined;
   observer?: string | undefined;
+  keepsSpecifications?: boolean | undefined;
 }
 
 /** What the components declare for a host that was gathered. */
@@ -66,7 +67,7 @@ export function preflightContext(known: Known, network?: Measured): PreflightCon
     unadmitted: known.unadmitted ?? [],
     // Who has an observer joins hosts, and tells all others.
     isTold: (host) => known.observer !== undefined || (known.limit?.includes(host) ?? true),
-    dnsCachePods: (host) => dnsCachePods(known.states?.[host]),
+    dnsCachePods: (host) => (known.keepsSpecifications ? [] : dnsCachePods(known.states?.[host])),
     network,
   };
 }

@@ -43,10 +43,14 @@ test('the directory of the cache is there before its file, whenever the kubelet 
   ]);
 });
 
-test('a cache that left the cluster file leaves the nodes', () => {
+test('a cache that left the cluster file leaves the nodes, but not by a repair', () => {
   const context = contextOf();
   const found = { [DNS_CACHE_FILE]: { sha256: '', mode: '0600', owner: 'root:root' } };
   const states = { ...context.states, 'w-1': { ...emptyState, files: found } };
-  const steps = makePlan(apply, { ...context, states }, states).steps.filter(({ summary }) => summary.includes('DNS cache'));
-  expect(steps.map(({ host, action }) => [host, action])).toEqual([['w-1', { kind: 'script', script: 'rm -rf /etc/slipway/pods' }]]);
+  const planned = (keepsSpecifications: boolean): unknown[] =>
+    makePlan(apply, { ...context, states, keepsSpecifications }, states)
+      .steps.filter(({ summary }) => summary.includes('DNS cache'))
+      .map(({ host, action }) => [host, action]);
+  expect(planned(false)).toEqual([['w-1', { kind: 'script', script: 'rm -rf /etc/slipway/pods' }]]);
+  expect(planned(true)).toEqual([]);
 });

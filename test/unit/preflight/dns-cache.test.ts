@@ -50,3 +50,7 @@ test.each([
   const cluster = clusterOf(`  addons: { coredns: ${coredns} }`);
   expect(findings({ cluster, probes: { 'w-1': { [DNS_CACHE_PODS_PROBE.name]: pod } } })).toHaveLength(refusals);
 });
+
+test('a repair is not refused for pods that ask a cache which it leaves where it is', () => {
+  expect(findings({ probes: { 'w-1': { [DNS_CACHE_PODS_PROBE.name]: 'shop/web' } }, keepsSpecifications: true })).toEqual([]);
+});

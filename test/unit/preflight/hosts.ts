@@ -99,10 +99,11 @@ export interface Situation {
   limit?: readonly Name[];
   /** What the probes of a host have printed. */
   probes?: Partial<Record<Name, HostState['probes']>>;
+  keepsSpecifications?: boolean;
 }
 
 /** Every finding as one line: severity, check, hosts, what, and the way out behind `->`. */
-export function findings({ cluster = clusterOf(), facts = {}, without = [], network, limit, probes = {} }: Situation = {}): string[] {
+export function findings({ cluster = clusterOf(), facts = {}, without = [], network, probes = {}, ...run }: Situation = {}): string[] {
   const gathered = Object.fromEntries(
     (Object.keys(hosts) as Name[])
       .filter((name) => !without.includes(name))
@@ -110,7 +111,7 @@ export function findings({ cluster = clusterOf(), facts = {}, without = [], netw
   );
   const states = Object.fromEntries(Object.entries(probes).map(([name, printed]) => [name, { ...emptyState, probes: printed }]));
   const settled = normalise(cluster, gathered);
-  return preflight(preflightContext({ ...settled, states, limit, versions: componentVersions(cluster.kubernetes.version) }, network)).map(
+  return preflight(preflightContext({ ...settled, ...run, states, versions: componentVersions(cluster.kubernetes.version) }, network)).map(
     ({ severity, check, hosts: names, what, hint }) => `${severity} ${check} [${names.join(' ')}] ${what} -> ${hint}`,
   );
 }
