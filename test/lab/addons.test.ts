@@ -139,7 +139,7 @@ describe('addons of the cluster file', () => {
     expect(await lab.on('w-1', `ss -Hlnup 'src = 169.254.20.10:53'`)).toContain('coredns');
     await withCache(false);
     const refused = await lab.slipway('apply', '--yes');
-    expect([refused.exitCode, refused.stderr]).toEqual([3, expect.stringMatching(/default\/after\s[^]*PREFLIGHT_DNS_CACHE/)]);
+    expect([refused.exitCode, refused.stderr]).toEqual([5, expect.stringMatching(/default\/after\s[^]*PREFLIGHT_DNS_CACHE/)]);
     expect(refused.stderr).not.toMatch(/default\/before|kube-system\/dns-cache|slipway-verify-/);
     await withCache('retiring');
     await lab.ok('apply', '--yes');
