@@ -82,8 +82,9 @@ function hasLostItsSettings(context: Context): (host: Host) => boolean {
   };
 }
 
-const hasNewServersOnly = (context: Context): boolean =>
-  !controlPlanes(context.cluster).some((host) => isLoaded(context, host, `${kubeApiserver.name}.service`));
+const hasNewServersOnly = oncePerContext(
+  (context): boolean => !controlPlanes(context.cluster).some((host) => isLoaded(context, host, `${kubeApiserver.name}.service`)),
+);
 
 /**
  * Shell text that starts cluster services anew on restored data. Nodes of the backup that have left the cluster file count as ready, and would get their pods, until
