@@ -18,7 +18,7 @@ export type Placement = z.output<typeof placementSchema>;
  * @see https://kubernetes.io/docs/concepts/scheduling-eviction/assign-pod-node/
  * @see https://kubernetes.io/docs/concepts/scheduling-eviction/taint-and-toleration/
  */
-export function canRunOn({ nodeSelector, affinity, tolerations }: Placement, node: Pick<Node, 'name' | 'labels' | 'taints'>): boolean {
+function canRunOn({ nodeSelector, affinity, tolerations }: Placement, node: Pick<Node, 'name' | 'labels' | 'taints'>): boolean {
   const labels = new Map(node.labels.map((label) => label.split('=') as [string, string]));
   const isTolerated = (taint: string): boolean => {
     const [key, value, effect] = taint.split(/[=:]/);
