@@ -46,6 +46,9 @@ function withoutHost(error: SlipwayError): string {
   return error.where.host ? error.message.replaceAll(error.where.host, '*') : error.message;
 }
 
+/** What names the host ahead of a message; nothing where the message does. */
+export const hostBefore = (message: string, host: string | undefined): string => (host && !message.includes(host) ? `${host}: ` : '');
+
 function one(error: SlipwayError, hosts: readonly string[], { paint, columns }: { paint: Paint; columns: number }): string {
   const { file, line, column, host } = error.where;
   const place = line === undefined ? '' : `:${line}${column === undefined ? '' : `:${column}`}`;
@@ -53,9 +56,7 @@ function one(error: SlipwayError, hosts: readonly string[], { paint, columns }: 
   const named =
     hosts.length > 1
       ? `${hosts.length} hosts (${hosts.slice(0, 8).join(', ')}${hosts.length > 8 ? ', ...' : ''}): `
-      : host && !error.message.includes(host)
-        ? `${host}: `
-        : '';
+      : hostBefore(error.message, host);
   const lines = [`${paint('red', 'error')} ${position}${named}${continued(error.message)} ${paint('dim', `[${error.code}]`)}`];
   lines.push(...excerpt(error, Math.min(WIDEST, columns - margin.length)).map((text) => paint('dim', `${margin}${text}`)));
   if (error.evidence) lines.push(...error.evidence.split('\n').map((text) => paint('dim', `${margin}${text}`)));

@@ -6,6 +6,7 @@ import { messageOf, SlipwayError } from '../../base/errors.ts';
 import { xdgDirectory } from '../../base/files.ts';
 import type { EngineEvent } from '../../engine/events.ts';
 import type { Io } from '../io.ts';
+import { hostBefore } from '../result/error-text.ts';
 import { jsonLine } from '../result/formatted.ts';
 
 export interface LogFile {
@@ -34,7 +35,7 @@ export interface Failure {
 }
 
 /** What happened, and where unless that says it. */
-export const failureText = ({ host, message }: Failure): string => (host && !message.includes(host) ? `${host}: ${message}` : message);
+export const failureText = ({ host, message }: Failure): string => hostBefore(message, host) + message;
 
 /** Under the user's state directory (XDG Base Directory Specification). */
 export function logDirectory({ env }: Pick<Io, 'env'>): string {
