@@ -66,6 +66,7 @@ const script = [
     users: [],
     sysctls: [],
     probes: { state: '[ -e /srv/app/state ] && echo ready' },
+    questions: {},
   }),
   "echo '=====stamp====='",
   stampScript,
