@@ -3,14 +3,13 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { makeOperator } from '../helpers/executable.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
+import { withRoles } from '../helpers/roles.ts';
 
 let lab: TestLab;
 beforeAll(async () => {
   lab = await testLab('soak-executable', { hosts: 2 });
   const file = join(lab.directory, 'cluster.yaml');
-  const text = (await readFile(file, 'utf8'))
-    .replace(/^ +- \{ name: w-1,.*\n/m, '')
-    .replace('roles: [control-plane]', 'roles: [control-plane, worker]');
+  const text = withRoles(await readFile(file, 'utf8'), { 'cp-1': 'control-plane, worker', 'w-1': undefined });
   await writeFile(file, `${text}  artifacts: { source: { bundle: one.bundle } }\n`);
   await lab.ok('bundle', 'create');
   await makeOperator(lab, 'w-1');
