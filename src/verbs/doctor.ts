@@ -13,8 +13,8 @@ import { everythingOf } from './status.ts';
 /** Seconds for each look at a host. */
 const PATIENCE = 30;
 
-/** Texts by file name. */
-type Files = Record<string, string>;
+/** By file name: a text, or data for a file of JSON. */
+type Files = Record<string, string | object>;
 
 export interface Examined {
   files: Files;
@@ -38,7 +38,7 @@ export async function examine(open: OpenCluster): Promise<Examined> {
   }
   const { context } = gathered;
   const files = await together(context.cluster.hosts.map((host) => filesOf(open, { context, host })));
-  return { files: { 'status.json': `${JSON.stringify(everythingOf(gathered), null, 2)}\n`, ...files } };
+  return { files: { 'status.json': everythingOf(gathered), ...files } };
 }
 
 const together = async (some: readonly Promise<Files>[]): Promise<Files> =>
@@ -51,7 +51,7 @@ async function filesOf(open: OpenCluster, { context, host }: { context: Context;
     return { ...(error && (await despite(open, { host, error }))), [`${host.name}/unread.txt`]: `${error?.message ?? ''}\n` };
   }
   const units = declarations(asFarAsKnown(context), host).flatMap(({ declaration: { unit } }) => (unit === undefined ? [] : [unit.name]));
-  return { [`${host.name}/facts.json`]: `${JSON.stringify(facts, null, 2)}\n`, ...(await lookAt(open, { host, units })) };
+  return { [`${host.name}/facts.json`]: facts, ...(await lookAt(open, { host, units })) };
 }
 
 /** A host that lets us in has logs, whatever kept it from telling its facts. */

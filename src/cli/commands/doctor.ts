@@ -3,18 +3,17 @@ import { basename, join } from 'node:path';
 import { createGzip } from 'node:zlib';
 import { Readable } from 'node:stream';
 import { bytesOf, tar } from '../../artifacts/tar.ts';
-import { redact } from '../../base/secrets.ts';
 import { size } from '../../base/words.ts';
 import { writePrivateFile } from '../../pki/private-files.ts';
 import { examine } from '../../verbs/doctor.ts';
 import { lockPathOf } from '../../verbs/open/store.ts';
 import { exitCodes } from '../result/exit-code.ts';
-import { jsonLine } from '../result/formatted.ts';
+import { handedOn, jsonLine } from '../result/formatted.ts';
 import { entriesOf, logDirectory, runLogsOf } from '../run/log-file.ts';
 import { withSession } from '../run/session.ts';
 import { errorText } from '../result/error-text.ts';
 import { painter } from '../style.ts';
-import { columnsOf, escaped } from '../writer.ts';
+import { columnsOf } from '../writer.ts';
 import type { Io } from '../io.ts';
 import type { Handler } from './command.ts';
 import { globalOptions, refuseUnreplaceable } from './options.ts';
@@ -34,7 +33,7 @@ export const doctor: Handler = async ({ options: given }, io) => {
     if (problem) io.stderr.write(`${errorText(problem, painter(io.color.stderr), columnsOf(io.stderr))}\n`);
     const unread = problem && { 'unread.txt': `${errorText(problem, painter(false))}\n` };
     const texts = Object.entries({ ...files, ...unread, ...(await ownFiles(options.file)) });
-    const found = [...texts.map(([path, text]) => [path, escaped(redact(text))] as const), ...(await lastLogs(options.file, io))];
+    const found = [...texts.map(([path, content]) => [path, handedOn(content)] as const), ...(await lastLogs(options.file, io))];
     const entries = found.map(([path, text]) => ({
       name: `${name}/${path}`,
       mode: 0o600,
@@ -57,7 +56,6 @@ async function ownFiles(file: string): Promise<Record<string, string>> {
   return Object.fromEntries(paths.map((path, i) => [basename(path), texts[i]!]));
 }
 
-/** Secrets are looked for in the texts of each entry: in its line, what is taken out could take a part of the JSON along. */
 async function lastLogs(file: string, io: Io): Promise<(readonly [name: string, text: string])[]> {
   const runs = await runLogsOf(file, { io, most: RUNS });
   const logs = await Promise.all(runs.map((run) => entriesOf(join(logDirectory(io), run)).catch(() => [])));

@@ -41,6 +41,10 @@ const NAMES = new Set([
 export const withoutSecrets = <T>(data: T): T =>
   mapTexts(data, (text, field) => (NAMES.has(field) && /^[\w./:-]+$/.test(text) ? text : redact(text))) as T;
 
+/** A text or data as a file for somebody else. Secrets are looked for in the texts of data: in their JSON, a quote could be taken out with one. */
+export const handedOn = (content: string | object): string =>
+  escaped(typeof content === 'string' ? redact(content) : `${JSON.stringify(withoutSecrets(content), null, 2)}\n`);
+
 /** What happened, as a line of a log or of the events. */
 export function jsonLine(entry: object): string {
   return escaped(`${JSON.stringify({ time: new Date().toISOString(), ...withoutSecrets(entry) })}\n`);

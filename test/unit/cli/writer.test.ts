@@ -4,7 +4,7 @@ import { describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
 import { SlipwayError, SlipwayErrors } from '../../../src/base/errors.ts';
 import { hide, hideEnvironment } from '../../../src/base/secrets.ts';
-import { asDocument, jsonLine } from '../../../src/cli/result/formatted.ts';
+import { asDocument, handedOn, jsonLine } from '../../../src/cli/result/formatted.ts';
 import { plainRenderer } from '../../../src/cli/render/plain.ts';
 import { steadyRenderer } from '../../../src/cli/render/steady.ts';
 import { terminalRenderer } from '../../../src/cli/render/terminal.ts';
@@ -92,6 +92,10 @@ describe('a document', () => {
 
   test('has no secret in a message of one word', () => {
     expect(JSON.parse(shown(asDocument('json', { evidence: 'password=hunter2' })))).toEqual({ evidence: 'password=***' });
+  });
+
+  test('that is handed on is still JSON where a secret stood before a quote', () => {
+    expect(JSON.parse(handedOn({ message: 'Get "/?token=abcdef123456": refused' }))).toEqual({ message: 'Get "/?token=***": refused' });
   });
 
   test('of what happened keeps codes and names that are the same word as a password, and no text', () => {
