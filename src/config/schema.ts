@@ -125,7 +125,7 @@ const network = z.strictObject({
         .enum(['vxlan', 'host-gw', 'wireguard', 'udp'])
         .default('vxlan')
         .describe(
-          'vxlan works on any network; host-gw is fastest but needs all nodes in one layer-2 network; wireguard encrypts; udp is slow, for old kernels only.',
+          'vxlan works on any network; host-gw is fastest but needs all nodes in one layer-2 network; wireguard encrypts; udp is slow, for old kernels on amd64 only.',
         ),
       store: z
         .enum(['kubernetes', 'etcd'])

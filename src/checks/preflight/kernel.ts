@@ -44,6 +44,13 @@ const needs: readonly Need[] = [
     hint: `${load('tun')} Or choose backend: vxlan.`,
   },
   {
+    when: ({ network }) => network.flannel.backend === 'udp',
+    // flannel, pkg/backend/udp/udp.go
+    missing: ({ arch }) => arch !== 'amd64',
+    what: 'flanneld has no network.flannel.backend: udp for this processor, only for amd64',
+    hint: 'Choose backend: vxlan.',
+  },
+  {
     when: ({ network }) => network.proxy.mode === 'ipvs',
     missing: ({ kernelFeatures }) => !kernelFeatures.ipvs,
     what: 'the kernel has no IPVS (network.proxy.mode: ipvs)',

@@ -183,6 +183,7 @@ const situations: Readonly<Record<string, Situation>> = {
     facts: { 'w-1': kernelFeatures({ wireguard: false }) },
   },
   'no tun device': { cluster: clusterOf('  network: { flannel: { backend: udp } }'), facts: { 'w-1': kernelFeatures({ tun: false }) } },
+  'udp on arm64': { cluster: clusterOf('  network: { flannel: { backend: udp } }'), facts: { 'w-1': change({ arch: 'arm64' }) } },
   'no IPVS': { cluster: clusterOf('  network: { proxy: { mode: ipvs } }'), facts: { 'w-1': kernelFeatures({ ipvs: false }) } },
   'a kernel that is too old for nftables': {
     cluster: clusterOf('  network: { proxy: { mode: nftables } }'),
