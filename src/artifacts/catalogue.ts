@@ -21,9 +21,12 @@ export interface ComponentVersions {
 
 type Others = Omit<ComponentVersions, 'kubernetes' | 'kubelet'>;
 
-/** Nothing here is bound to a Kubernetes minor: the rest speaks stable interfaces, and etcd is at least what kubeadm of each minor takes (constants.go, SupportedEtcdVersion). */
+/**
+ * Nothing here is bound to a Kubernetes minor: the rest speaks stable interfaces, and etcd is at least what kubeadm of each minor takes (constants.go,
+ * SupportedEtcdVersion). It is a later patch, since only etcd's roles stand between a node and all data where flannel keeps its subnets there.
+ */
 const common: Others = {
-  etcd: '3.6.8',
+  etcd: '3.6.18',
   containerd: '2.4.2',
   runc: '1.5.2',
   cniPlugins: '1.9.1',
@@ -41,7 +44,7 @@ const table: Readonly<Record<string, Partial<Others>>> = {
   '1.35.4': {},
   '1.36.1': {},
   '1.36.3': {},
-  '1.37.2': { etcd: '3.7.4' },
+  '1.37.2': { etcd: '3.7.5' },
 };
 
 /** The day on which upstream ends its support of a minor, as https://kubernetes.io/releases/ has it. Of the newest it may not be known yet. */

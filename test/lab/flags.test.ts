@@ -47,7 +47,7 @@ ${components}`,
 `);
     expect(code).toBe(3);
     expect(err).toMatchInlineSnapshot(`
-     "error /cluster.yaml:6:21: spec.components.etcd.args.heartbeat-intervall: etcd 3.7.4 has no flag --heartbeat-intervall [CLUSTER_FILE_INVALID]
+     "error /cluster.yaml:6:21: spec.components.etcd.args.heartbeat-intervall: etcd 3.7.5 has no flag --heartbeat-intervall [CLUSTER_FILE_INVALID]
          |     etcd: { args: { heartbeat-intervall: 200 } }
          |                     ^
        next: Did you mean heartbeat-interval?

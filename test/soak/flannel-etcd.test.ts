@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { ETCDCTL } from '../../src/components/etcd.ts';
 import { etcdStore } from '../../src/components/flanneld.ts';
+import { callEtcd, nested, range } from '../helpers/etcd-calls.ts';
 import { statusOf } from '../helpers/worker-credentials.ts';
 import { losePower, testLab, type TestLab } from '../helpers/lab.ts';
 
@@ -41,6 +42,13 @@ test('may read and write its own prefix of etcd, and nothing else', async () => 
   const host = /address: ([\d.]+), roles: \[control-plane/.exec(written)![1]!;
   const status = (port: number) => statusOf({ host, port, pem: certificate, method: 'GET', path: '/version' });
   expect([await status(2379), await status(2380)]).toEqual([200, undefined]);
+
+  // What older patches of etcd let through.
+  const flannel = { host, pem: certificate };
+  const own = await callEtcd(flannel, 'Range', range(`${etcdStore.prefix}/config`, ''));
+  expect({ itself: own.includes('SubnetLen'), beyond: own.includes('/registry/') }).toEqual({ itself: true, beyond: false });
+  expect(await callEtcd(flannel, 'Txn', nested(range(`${etcdStore.prefix}/config`, '')))).toContain('SubnetLen');
+  expect(await callEtcd(flannel, 'Txn', nested(range('/registry/namespaces/default', '')))).toContain('permission denied');
 });
 
 test('a node that is removed leaves no lease', async () => {

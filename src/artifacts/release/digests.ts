@@ -6,10 +6,9 @@ import type { Artefact } from '../types.ts';
  *
  * `npm run build && node test/digests.mjs` adds what is missing from the sites' own lists, and compares the rest with them.
  *
- * So far they are from the lists of others: of Kubernetes and the CNI plugins from kOps (pkg/assets/assetdata), of etcd from kubespray (checksums.yml), of
- * containerd and runc from the Dockerfile of docker:dind, of age and crictl from several who install them, of images from several who run them by digest. The
- * second source for each was whoever else checks the same file; some binaries of Kubernetes have none. Nobody was found who has flanneld 0.28.4, etcd 3.7.4,
- * or CoreDNS 1.15.0 for arm64.
+ * So far they are from the lists of others: of Kubernetes and the CNI plugins from kOps (pkg/assets/assetdata), of containerd and runc from the Dockerfile
+ * of docker:dind, of age and crictl from several who install them, of images from several who run them by digest. The second source for each was whoever else
+ * checks the same file; some binaries of Kubernetes have none. Nobody was found who has flanneld 0.28.4, these patches of etcd, or CoreDNS 1.15.0 for arm64.
  */
 export const digests: Readonly<Record<string, string>> = {
   'age 1.3.2 amd64': 'cbe24006683f8eb669266162894b9a522a1af52f2665fbc63a4bb032ed26ac10',
@@ -20,8 +19,6 @@ export const digests: Readonly<Record<string, string>> = {
   'containerd 2.4.2 arm64': '37b84b9534533672528141b9d815f58621a2fe5deee2daa84317800255756689',
   'crictl 1.37.0 amd64': '67c983ee8a6bbce73d39a186e633c5fe4f8a70e62171ac3bd92a9c1b2c601670',
   'crictl 1.37.0 arm64': 'c9dfdf9ebc353a0027c88622206a5e90ee6f0e78cfabf1a9ef4dc575298fd555',
-  'etcd 3.6.8 amd64': 'cf9cfe91a4856cb90eed9c99e6aee4b708db2c7888b88a6f116281f04b0ea693',
-  'etcd 3.6.8 arm64': '438f56a700d17ce761510a3e63e6fa5c1d587b2dd4d7a22c179c09a649366760',
   'image-coredns 1.15.0 amd64': '3429e3bbffb1e839470c4a3541d4d78aca84a1394c75a539d0200c58c63196ac',
   'image-metrics-server 0.9.0 amd64': '25d291fde59974547bac6f07fa9d6cf6f5bedd1f19d60c893311c5e741e0a42f',
   'image-metrics-server 0.9.0 arm64': 'd0341e07a1cf2b751e684cba68e2a0c62d3c5d2d23501fd67dc384d517ec65de',

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import semver from 'semver';
 import { componentVersions, kubernetesVersions } from '../../artifacts/catalogue.ts';
 import { readLock } from '../../artifacts/lock-file.ts';
 import type { Artefact, Lock } from '../../artifacts/types.ts';
@@ -17,14 +18,18 @@ export async function compareLock(context: Context, { file, store }: Pick<OpenCl
   const [wanted, lockPath] = [artefactsToFetch(context), lockPathOf(resolve(file))];
   // An upgrade is what adds other versions to it.
   if (!context.upgrading)
-    refuseOutdatedLock(await readLock(lockPath), { wanted: wanted.filter((artefact) => !isEtcdAhead(artefact, context)), lockPath });
+    refuseOutdatedLock(await readLock(lockPath), { wanted: wanted.filter((artefact) => !isKeptEtcd(artefact, context)), lockPath });
   return store.compare(wanted);
 }
 
-/** That of an upgrade which was stopped or taken back: the data want it, whatever the cluster file says and so `artifacts lock` would write. */
-export function isEtcdAhead({ name, version }: Artefact, { cluster }: Pick<Context, 'cluster'>): boolean {
+/**
+ * That of an upgrade which was stopped or taken back, or the patch that an earlier Slipway installed: hosts keep it, whatever the cluster file says and so
+ * `artifacts lock` would write.
+ */
+export function isKeptEtcd({ name, version }: Artefact, { cluster }: Pick<Context, 'cluster'>): boolean {
   const etcdOf = (kubernetes: string): string => componentVersions(kubernetes).etcd;
-  return name === 'etcd' && version !== etcdOf(cluster.kubernetes.version) && kubernetesVersions.map(etcdOf).includes(version);
+  if (name !== 'etcd' || version === etcdOf(cluster.kubernetes.version)) return false;
+  return kubernetesVersions.some((kubernetes) => semver.satisfies(etcdOf(kubernetes), `~${version}`));
 }
 
 /** What is locked must be what is here, and for these versions. */

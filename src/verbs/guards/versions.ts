@@ -59,7 +59,7 @@ const refusal = (code: string, message: string, hint: string): SlipwayError =>
 /**
  * Refuses to take a cluster to a version to which it cannot go in one step. What runs is believed, also where an upgrade was stopped in the middle.
  *
- * @throws SlipwayError NOTHING_TO_UPGRADE, VERSION_OLDER, MINOR_SKIPPED, SERVER_LEFT_OUT, NODE_TOO_OLD (refused).
+ * @throws SlipwayError NOTHING_TO_UPGRADE, VERSION_OLDER, MINOR_SKIPPED, SERVER_LEFT_OUT, NODE_TOO_OLD, ETCD_TOO_OLD (refused).
  */
 export function refuseUnsafeVersions(context: Context): void {
   const wanted = context.versions.kubernetes;
@@ -114,6 +114,29 @@ export function refuseUnsafeVersions(context: Context): void {
       'NODE_TOO_OLD',
       `${several(old.map(({ name }) => name))} ${old.length === 1 ? 'has' : 'have'} a kubelet of ${old[0]!.version!.slice(1)}, with which an API server of ${wanted} does not work`,
       `a kubelet may be three minors older and no more: bring these nodes up to date first (slipway upgrade --to ${oldest.version}), or take them out (slipway remove)`,
+    );
+  refuseOldEtcd(context);
+}
+
+/**
+ * For a minor of etcd, the oldest version that its members work beside.
+ *
+ * @see https://etcd.io/docs/v3.7/upgrades/upgrade_3_7/
+ */
+const ETCD_BEFORE: Readonly<Record<string, string>> = { '3.7': '3.6.11' };
+
+function refuseOldEtcd(context: Context): void {
+  const minor = context.versions.etcd.replace(/\.\d+$/, '');
+  const least = ETCD_BEFORE[minor];
+  const members = versionsOf(context, 'etcd');
+  // Once a member has it, the way on is the shorter one.
+  if (least === undefined || members.some(({ version }) => semver.satisfies(version, `>=${minor}`))) return;
+  const old = members.filter(({ version }) => semver.lt(version, least));
+  if (old.length > 0)
+    throw refusal(
+      'ETCD_TOO_OLD',
+      `${several(old.map(({ host }) => host))} ${old.length === 1 ? 'runs' : 'run'} etcd ${old[0]!.version}, and the way to etcd ${minor} begins at ${least}`,
+      'slipway apply brings a newer patch, with the version of Kubernetes that runs in the cluster file; then upgrade',
     );
 }
 

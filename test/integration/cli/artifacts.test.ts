@@ -169,7 +169,7 @@ describe('slipway artifacts', () => {
 describe('slipway bundle verify', () => {
   test('lists what is there', async () => {
     const { code, out } = await slipway('bundle', 'verify', bundle);
-    expect([code, out]).toEqual([0, expect.stringMatching(/^etcd +3\.6\.8 +amd64 +3 +[0-9a-f]{12}$/m)]);
+    expect([code, out]).toEqual([0, expect.stringMatching(/^etcd +3\.6\.18 +amd64 +3 +[0-9a-f]{12}$/m)]);
     expect(out).toContain(`${ARTEFACT_NAMES.length} artefacts for amd64, no packages, `);
     expect(out).toContain('every byte is as it was written.');
   });

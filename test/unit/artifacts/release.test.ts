@@ -25,8 +25,8 @@ describe('where upstream publishes', () => {
       expect.arrayContaining([
         'https://dl.k8s.io/release/v1.36.3/bin/linux/arm64/kubelet',
         'https://dl.k8s.io/release/v1.36.3/bin/linux/arm64/kubelet.sha256',
-        'https://github.com/etcd-io/etcd/releases/download/v3.6.8/etcd-v3.6.8-linux-arm64.tar.gz',
-        'https://github.com/etcd-io/etcd/releases/download/v3.6.8/SHA256SUMS',
+        'https://github.com/etcd-io/etcd/releases/download/v3.6.18/etcd-v3.6.18-linux-arm64.tar.gz',
+        'https://github.com/etcd-io/etcd/releases/download/v3.6.18/SHA256SUMS',
         'https://github.com/containerd/containerd/releases/download/v2.4.2/containerd-static-2.4.2-linux-arm64.tar.gz',
         'https://github.com/opencontainers/runc/releases/download/v1.5.2/runc.arm64',
         'https://github.com/containernetworking/plugins/releases/download/v1.9.1/cni-plugins-linux-arm64-v1.9.1.tgz',
@@ -47,8 +47,10 @@ test('the digest of everything in the catalogue is known, but of what is named h
     (['amd64', 'arm64'] as const).flatMap((arch) => artefactsFor({ kubernetesVersion, arch }).map(digestKey)),
   );
   expect([...new Set(all)].filter((key) => !(key in digests)).sort()).toEqual([
-    'etcd 3.7.4 amd64',
-    'etcd 3.7.4 arm64',
+    'etcd 3.6.18 amd64',
+    'etcd 3.6.18 arm64',
+    'etcd 3.7.5 amd64',
+    'etcd 3.7.5 arm64',
     'flanneld 0.28.4 amd64',
     'flanneld 0.28.4 arm64',
     'image-coredns 1.15.0 arm64',

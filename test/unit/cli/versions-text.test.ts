@@ -16,9 +16,9 @@ describe('status tells of versions', () => {
 
   test('what is newer than goes with them', () => {
     const { probes, ...state } = at('1.36.3').states['cp-1']!;
-    const running = probes[RUNNING_PROBE.name]!.replace(/etcd .*/, 'etcd 3.7.4');
+    const running = probes[RUNNING_PROBE.name]!.replace(/etcd .*/, 'etcd 3.7.5');
     const states = { ...at('1.36.3').states, 'cp-1': { ...state, probes: { ...probes, [RUNNING_PROBE.name]: running } } };
-    expect(told({ ...at('1.36.3'), states })).toContain('etcd 3.7.4 on cp-1 is newer than the 3.6.8 that goes with Kubernetes 1.36.3.\n');
+    expect(told({ ...at('1.36.3'), states })).toContain('etcd 3.7.5 on cp-1 is newer than the 3.6.18 that goes with Kubernetes 1.36.3.\n');
   });
 
   test('that an upgrade has not written the cluster file yet', () => {
@@ -27,7 +27,7 @@ describe('status tells of versions', () => {
 
   test('of a stopped upgrade what runs where, and both ways out', () => {
     const text = told({ ...at('1.36.3'), states: stoppedHalfway('1.36.3', '1.37.2') });
-    expect(text).toMatch(/^HOST +ETCD +KUBE-APISERVER .*\ncp-1 +3\.7\.4 +1\.37\.2 .* 1\.36\.3 .*\nw-1 +- +- .* 1\.36\.3/m);
+    expect(text).toMatch(/^HOST +ETCD +KUBE-APISERVER .*\ncp-1 +3\.7\.5 +1\.37\.2 .* 1\.36\.3 .*\nw-1 +- +- .* 1\.36\.3/m);
     expect(text).toContain('slipway upgrade --to 1.37.2 takes all of it there.\n  or back to 1.36.3: slipway upgrade --rollback');
   });
 });

@@ -318,6 +318,14 @@ describe('versions', () => {
     expect(() => refuseUnsafeVersions(without(going('1.36.1', '1.36.3')))).not.toThrow();
   });
 
+  test('of etcd go to 3.7 from a patch that works beside it', () => {
+    const from = (version: string, to: string): Context =>
+      telling(going('1.36.1', to), ['cp-1', RUNNING_PROBE], (told) => told.replace(/runs etcd .*/, `runs etcd ${version}`));
+    expect(() => refuseUnsafeVersions(from('3.6.8', '1.37.2'))).toThrow(expect.objectContaining({ code: 'ETCD_TOO_OLD' }));
+    expect(() => refuseUnsafeVersions(from('3.6.11', '1.37.2'))).not.toThrow();
+    expect(() => refuseUnsafeVersions(from('3.6.8', '1.36.3'))).not.toThrow();
+  });
+
   test('of kubelets are no more than three minors older than an API server', () => {
     const context = going('1.36.3', '1.37.2');
     const { probes, ...state } = context.states['cp-1']!;

@@ -71,11 +71,11 @@ test.each(['w-2', 'cp-1'])('%s gets the etcd of the members when it becomes one,
     }),
   }));
   const states = {
-    'cp-1': { ...emptyState, probes: { [RUNNING_PROBE.name]: 'runs etcd 3.6.8' } },
+    'cp-1': { ...emptyState, probes: { [RUNNING_PROBE.name]: 'runs etcd 3.6.18' } },
     'w-1': { ...emptyState, probes: { [RUNNING_PROBE.name]: 'runs etcd 3.7.4', [MEMBERS_PROBE.name]: 'data' } },
   };
   for (const versions of [wantedVersions({ ...context, states }), keepingVersions({ ...context, states }).hostVersions!]) {
     expect(versions[name]!.etcd).toBe('3.7.4');
-    if (name !== 'cp-1') expect(versions['cp-1']!.etcd).toBe('3.6.8');
+    if (name !== 'cp-1') expect(versions['cp-1']!.etcd).toBe('3.6.18');
   }
 });

@@ -17,7 +17,7 @@ describe('after a rollback, which leaves etcd at the newer minor,', () => {
   const context = going('1.37.2', '1.36.3');
 
   test('a backup tells the etcd that runs', async () => {
-    expect(context.states['cp-1']!.probes[RUNNING_PROBE.name]).toContain('runs etcd 3.7.4');
+    expect(context.states['cp-1']!.probes[RUNNING_PROBE.name]).toContain('runs etcd 3.7.5');
     const directory = await mkdtemp(join(tmpdir(), 'slipway-backup-'));
     const run = async (_: string, { stdout }: { stdout: Writable }): Promise<object> => {
       stdout.write(`1 1 1 2 ${sha256Of('db')}  -\ndb`);
@@ -32,14 +32,14 @@ describe('after a rollback, which leaves etcd at the newer minor,', () => {
     } as unknown as OpenCluster;
     try {
       for (const name of ['cluster.yaml', 'cluster.lock']) await writeFile(join(directory, name), name);
-      expect(await backup(open, { output: join(directory, 'all.backup'), lock: { recipients: [KEY] } })).toMatchObject({ etcd: '3.7.4' });
+      expect(await backup(open, { output: join(directory, 'all.backup'), lock: { recipients: [KEY] } })).toMatchObject({ etcd: '3.7.5' });
     } finally {
       await rm(directory, { recursive: true });
     }
   });
 
   test.each([
-    ['3.7.4', '3.7.4'],
+    ['3.7.5', '3.7.5'],
     ['3.6.0', context.versions.etcd],
   ])('a fresh host that is to get the data of etcd %s gets %s, as it is locked', async (restoredEtcd, version) => {
     const facts = await readFile(join(import.meta.dirname, '../../fixtures/facts/bookworm.txt'), 'utf8');

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import type { Artefact, Lock } from '../../../src/artifacts/types.ts';
-import { compareLock, isEtcdAhead, refuseOutdatedLock } from '../../../src/verbs/guards/lock.ts';
+import { compareLock, isKeptEtcd, refuseOutdatedLock } from '../../../src/verbs/guards/lock.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { contextOf } from '../phases/context.ts';
 
@@ -43,7 +43,8 @@ test('what it knows in no version, or for no such processor, is not its business
   ).not.toThrow();
 });
 
-test('nor is the etcd of a later Kubernetes, which data of a stopped upgrade want', () => {
+test('nor is the etcd of a later Kubernetes, which data of a stopped upgrade want, or an earlier patch that runs', () => {
   const context = contextOf('  kubernetes: { version: 1.36.3 }');
-  expect(['3.6.8', '3.7.4', '9.9.9'].filter((version) => isEtcdAhead(artefact('etcd', version), context))).toEqual(['3.7.4']);
+  const versions = ['3.5.9', '3.6.8', context.versions.etcd, '3.7.4', '3.7.5', '3.7.99', '9.9.9'];
+  expect(versions.filter((version) => isKeptEtcd(artefact('etcd', version), context))).toEqual(['3.6.8', '3.7.4', '3.7.5']);
 });
