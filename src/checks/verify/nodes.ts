@@ -82,11 +82,18 @@ function judge(context: VerifyContext, registered: Nodes | undefined): CheckResu
     .map(({ name }) => name);
   // As many of them may be the nodes of hosts whose names are not known.
   if (strangers.length > nameless.length)
-    findings.push(
-      warning(strangers, 'a node that is not in the cluster file', { hint: 'add the host to the file, or remove it: slipway remove' }),
-    );
+    findings.push(warning(strangers, 'a node that is not in the cluster file', { hint: strayHint(strangers) }));
   return verdict(findings, {
     message: `${count(expected.length, 'node')} Ready, ${[...new Set(expected.map(versionOf))].join(' and ')}`,
     data: { nodes: found.map(({ name, ready, version: kubelet }) => ({ name, ready: ready === 'True', version: kubelet })) },
   });
+}
+
+/** For hosts that the cluster has and the file does not. Only --dead refuses a kubelet, and a restore takes that back with all else that etcd was told. */
+export function strayHint(names: readonly string[]): string {
+  const [them, one] = names.length === 1 ? ['it', 'it'] : ['them', 'one'];
+  return (
+    `write ${them} to the file again; to take ${one} out of the cluster, slipway remove ${names[0]!} after that, ` +
+    'with --dead where it is gone or was removed so before a restore: until then its kubelet is let in'
+  );
 }

@@ -3,6 +3,7 @@ import { wantsPassphrase } from '../../backup/encryption.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { DATA } from '../../components/etcd.ts';
 import { isEtcdMember } from '../../components/topology.ts';
+import type { Cluster } from '../../config/cluster.ts';
 import {
   bringBackFiles,
   discard,
@@ -73,16 +74,18 @@ async function fromSnapshot(session: CommandSession, { snapshot, call }: { snaps
   refuseWrongName(name, call.name);
   const confirm = confirming(session, call, `Everything that ${name} was told since ${snapshot.taken} will be gone.`);
   const finish = await restoreSnapshot(session, { snapshot, confirm });
-  return ending(session, { finish, options: call.options, io: call.io }, (took) =>
-    done(took, [
-      `${name} is as it was at ${snapshot.taken}, and works.`,
-      ...(session.cluster.addons.manifests.length > 0
-        ? ['So is what spec.addons.manifests names: slipway apply brings it up to date, and deletes what has left these files since.']
-        : []),
-      `Data that etcd had there before are kept, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
-    ]),
-  );
+  return ending(session, { finish, options: call.options, io: call.io }, (took) => done(took, asItWas(session.cluster, snapshot)));
 }
+
+/** What somebody should know of a cluster that has the data of a snapshot. Which hosts were removed since, nothing tells any more. */
+export const asItWas = ({ name, addons }: Cluster, { taken }: Pick<Snapshot, 'taken'>): string[] => [
+  `${name} is as it was at ${taken}, and works.`,
+  ...(addons.manifests.length > 0
+    ? ['So is what spec.addons.manifests names: slipway apply brings it up to date, and deletes what has left these files since.']
+    : []),
+  'A host that was removed as dead since then is refused no more: write it to the cluster file again, then slipway remove HOST --dead.',
+  `Data that etcd had there before are kept, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
+];
 
 async function fromMember(from: { member: string; othersAreGone: boolean }, call: Call): Promise<number> {
   const { member } = from;

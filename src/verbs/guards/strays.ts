@@ -1,4 +1,5 @@
 import { several } from '../../base/words.ts';
+import { strayHint } from '../../checks/verify/nodes.ts';
 import type { Context } from '../../phases/context/context.ts';
 import { knownMembers } from '../../view/members.ts';
 import { registeredNodes } from '../../view/nodes.ts';
@@ -39,7 +40,7 @@ export function strayWarnings(context: Context): { message: string; hint: string
   return [
     {
       message: `${several(all)} ${what} of the cluster, and not in the cluster file: nothing is done to ${all.length === 1 ? 'it' : 'them'}`,
-      hint: `write ${all.length === 1 ? 'it' : 'them'} to the file again; to take ${all.length === 1 ? 'it' : 'one'} out of the cluster, slipway remove ${all[0]!} after that`,
+      hint: strayHint(all),
     },
   ];
 }

@@ -145,6 +145,17 @@ describe('a host that was removed as dead', () => {
     expect(parts).toContain(`!= '${removed}'`);
   });
 
+  test.each([
+    ['has its node', ['cp-1', 'w-1', 'w-2']],
+    ['is older than its node', ['cp-1', 'w-1']],
+  ])('is refused anew after the restore of a backup that %s', (_, nodes) => {
+    const context = running(['w-2'], ['worker'], nodes);
+    const { steps } = makePlan(remove({ ...removal, dead: true }), context, context.states);
+    expect(steps.find(({ id }) => id === 'cp-1/remove/node-w-2')!.action).toMatchObject({
+      script: expect.stringContaining(`{"w-2":"${removed}"}`),
+    });
+  });
+
   test('is a node again once it joins', () => {
     const context = running(['w-2'], ['worker'], ['cp-1', 'w-1']);
     const told = context.states['cp-1']!.probes[NODES_PROBE.name]!;

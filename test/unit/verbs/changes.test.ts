@@ -253,7 +253,7 @@ describe('what left the file', () => {
     expect(strayWarnings(told())).toEqual([
       {
         message: 'cp-9 and w-9 are nodes or members of etcd of the cluster, and not in the cluster file: nothing is done to them',
-        hint: 'write them to the file again; to take one out of the cluster, slipway remove cp-9 after that',
+        hint: 'write them to the file again; to take one out of the cluster, slipway remove cp-9 after that, with --dead where it is gone or was removed so before a restore: until then its kubelet is let in',
       },
     ]);
     expect(strayWarnings(contextOf())).toEqual([]);

@@ -125,6 +125,10 @@ describe('nodes', () => {
     );
   });
 
+  test('lead from a stranger to the command that refuses its kubelet', () => {
+    expect(asked([...fine, 'version x v1.37.2\nready x True'].join('\n')).hint).toMatch(/^write it to the file again.*remove x .*--dead/);
+  });
+
   test('are not judged when no API server tells about them', () => {
     expect(asked('The connection to the server was refused')).toMatchObject({
       ok: 'untried',
