@@ -10,6 +10,7 @@ import { stateOf, type Context } from '../phases/context/context.ts';
 import { ownIdentity } from '../phases/context/identity.ts';
 import { hasData, refuseSplitEtcd } from '../view/members.ts';
 import { runningOn, versionsOf } from '../view/running.ts';
+import { readAnswering } from './answering.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { keptByOperator } from './state-copies.ts';
 
@@ -27,7 +28,7 @@ const SILENCE = 60 * 60_000;
  * BACKUP_UNPROVEN, BACKUP_FAILED (failed), and as writeBackup.
  */
 export async function backup(open: OpenCluster, { output, lock }: BackupOptions): Promise<Manifest & Pick<Snapshot, 'proof'>> {
-  const { context } = await open.gather({ without: 'skipping' });
+  const context = await readAnswering(open);
   const member = memberToAsk(context);
   const kept = await keptByOperator(open);
   open.emit({ code: 'stage', stage: 'run', detail: `taking a snapshot on ${member.name}, and trying it there` });

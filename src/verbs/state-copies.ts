@@ -7,7 +7,7 @@ import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { STATE_COPIES } from '../components/backup.ts';
-import { servers } from '../components/topology.ts';
+import { isServer, servers } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { readClusterFile } from '../config/load.ts';
 import { wasRead, type Context } from '../phases/context/context.ts';
@@ -15,6 +15,7 @@ import { clusterId, everyHost } from '../phases/context/gather.ts';
 import { ownIdentity } from '../phases/context/identity.ts';
 import { writePrivateFile } from '../pki/private-files.ts';
 import { INVENTORY } from '../pki/state-files.ts';
+import { readAnswering } from './answering.ts';
 import { NAMES, readNodeNames } from './node-names.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { lockPathOf } from './open/store.ts';
@@ -86,9 +87,11 @@ export async function copyState(open: OpenCluster, { hosts, lock }: { hosts: rea
 /** Whom the copies are for: the hosts of the control plane and of etcd, as far as they were read. */
 export const keepers = (context: Context): Host[] => servers(context.cluster).filter((host) => wasRead(context, host));
 
-/** The same for whoever asks for it: returns the hosts that have a copy now. */
+/** The same for whoever asks for it: returns the hosts that have a copy now. Where none can be read, throws why the first cannot. */
 export async function pushState(open: OpenCluster, lock: Lock): Promise<string[]> {
-  const hosts = keepers((await open.gather({ without: 'skipping' })).context);
+  const context = await readAnswering(open);
+  const hosts = keepers(context);
+  if (hosts.length === 0) throw context.unread!.find(({ host }) => isServer(host))!.error;
   await copyState(open, { hosts, lock });
   return hosts.map(({ name }) => name);
 }

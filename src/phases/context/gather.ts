@@ -11,7 +11,7 @@ import { components } from '../../components/index.ts';
 import { sysctls } from '../../components/node.ts';
 import { apiServiceAddress, BIN, controlPlanes, isServer } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
-import type { Emit } from '../../engine/events.ts';
+import type { Emit, EngineEvent } from '../../engine/events.ts';
 import { HOLDER_PROBE, stampScript } from '../../engine/lock.ts';
 import type { Gathered } from '../../engine/pipeline.ts';
 import { inspectScript, parseState, VAR, type HostState, type InspectRequest } from '../../engine/state.ts';
@@ -224,6 +224,10 @@ function observerAmong(
   });
 }
 
+export function leftOutWarning({ name }: Host, { message, hint }: SlipwayError): EngineEvent {
+  return { code: 'warning', host: name, message: `left out: ${message}`, ...(hint === undefined ? {} : { hint }) };
+}
+
 /** Hosts that do not answer are left out, and named: here, or by whoever looks at `untold`. */
 async function everyReachable<T>(
   hosts: readonly Host[],
@@ -233,10 +237,9 @@ async function everyReachable<T>(
   return everyOther(hosts, work, {
     spares: ({ category }) => category === 'unreachable' || category === 'failed',
     told(host, error) {
-      const { message, hint } = error;
-      emit({ code: 'host.failed', host: host.name, message });
+      emit({ code: 'host.failed', host: host.name, message: error.message });
       if (untold) return void untold.set(host.name, error);
-      emit({ code: 'warning', host: host.name, message: `left out: ${message}`, ...(hint === undefined ? {} : { hint }) });
+      emit(leftOutWarning(host, error));
     },
   });
 }
