@@ -10,7 +10,7 @@ import { giveBack } from '../src/phases/reset/give-back.ts';
 import { removePackages } from '../src/phases/reset/remove-packages.ts';
 import { stop } from '../src/phases/reset/stop.ts';
 import { unlinkNetwork } from '../src/phases/reset/unlink-network.ts';
-import { refuseMistaken } from '../src/verbs/guards/changes.ts';
+import { refuseChangesToTheRest, refuseMistaken } from '../src/verbs/guards/changes.ts';
 import { refuseNamesOfOthers } from '../src/verbs/guards/impostors.ts';
 import { refuseUnknown, warnOfLastBackup, warnOfLiving } from '../src/verbs/guards/leaving.ts';
 import { warnOfSkipped } from '../src/verbs/guards/left-out.ts';
@@ -25,6 +25,7 @@ export const remove = (removal: Removal): Playbook<Context, OpenCluster> => ({
     refuseUnknown,
     refuseMistaken,
     refuseNamesOfOthers,
+    refuseChangesToTheRest,
     warnOfSkipped,
     refuseLosingQuorum(removal),
     warnOfLiving(removal),

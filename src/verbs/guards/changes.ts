@@ -8,7 +8,7 @@ import type { Cluster, Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
 import { nodesOfOtherBackends } from '../../phases/nodes.ts';
-import { memberOf } from '../../phases/remove/removal.ts';
+import { afterwards, memberOf } from '../../phases/remove/removal.ts';
 import { changesMinor } from '../../phases/rollout/away.ts';
 import { isLoaded } from '../../phases/rollout/turn.ts';
 import { registeredNodes } from '../../view/nodes.ts';
@@ -25,6 +25,16 @@ export const refuseChanges = (context: Context): void => refuse([...versionChang
 
 /** The same for a verb that does not take the version from the cluster file. */
 export const refuseOtherChanges = (context: Context): void => refuse(otherChanges(context));
+
+/**
+ * When a server goes, the hosts that stay get units and rules of their firewalls from the cluster file; when a worker goes, nothing. What the one that goes runs with
+ * does not keep it.
+ *
+ * @throws SlipwayError FIELD_FIXED (refused).
+ */
+export function refuseChangesToTheRest(context: Context): void {
+  if (plannedHosts(context).some(isServer)) refuse(fieldChanges(afterwards(context)));
+}
 
 const otherChanges = (context: Context): SlipwayError[] =>
   [fieldChanges, roleChanges, nameChanges, movedMembers, endpointChanges, backendChanges].flatMap((changes) => changes(context));
