@@ -70,3 +70,8 @@ test.each(['clusterDomain: other.local', 'serviceCidr: 10.97.0.0/16', 'podCidr: 
 test('a member is not kept by what it runs with itself', async () => {
   await expect(proposed(telling(edited(''), ['w-2', RUNNING_PROBE], () => 'flag etcd data-dir=/elsewhere'))).resolves.toBeDefined();
 });
+
+test('it is shown what changes in the unit of an API server', async () => {
+  const { diffs } = await proposed(edited('  components: { kube-apiserver: { args: { some-flag: 7 } } }'));
+  expect(diffs['cp-1/kube-apiserver/file/etc/systemd/system/kube-apiserver.service']).toMatch(/^\+.*--some-flag=7/m);
+});
