@@ -3,9 +3,11 @@ import { componentVersions, kubernetesVersions } from '../../artifacts/catalogue
 import { SlipwayError } from '../../base/errors.ts';
 import { several } from '../../base/words.ts';
 import { controlPlanes } from '../../components/topology.ts';
+import type { Step } from '../../engine/step.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { serverVersion } from '../../phases/context/versions.ts';
 import { observerOf } from '../../phases/nodes.ts';
+import { afterwards } from '../../phases/remove/removal.ts';
 import { isDrained } from '../../phases/rollout/away.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { versionsOf } from '../../view/running.ts';
@@ -193,4 +195,9 @@ export function refuseUnsafeRollback(context: Context, { emit }: Pick<OpenCluste
 export function refuseUnknownVersions(context: Context): void {
   for (const daemon of ['kube-apiserver', 'kubelet'] as const)
     for (const { version } of versionsOf(context, daemon)) componentVersions(version);
+}
+
+/** The same for a removal, which needs no version unless it starts something anew on a host that stays. */
+export function refuseUnknownRestarts(steps: readonly Step[], context: Context): void {
+  if (steps.some(({ action }) => action.kind === 'unit')) refuseUnknownVersions(afterwards(context));
 }

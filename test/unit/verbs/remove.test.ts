@@ -75,3 +75,14 @@ test('it is shown what changes in the unit of an API server', async () => {
   const { diffs } = await proposed(edited('  components: { kube-apiserver: { args: { some-flag: 7 } } }'));
   expect(diffs['cp-1/kube-apiserver/file/etc/systemd/system/kube-apiserver.service']).toMatch(/^\+.*--some-flag=7/m);
 });
+
+test('an API server keeps its version, whatever the cluster file says', async () => {
+  const { plan } = await proposed(edited('  kubernetes: { version: 1.35.4 }'));
+  expect(plan.steps).toEqual((await proposed(edited(''))).plan.steps);
+});
+
+test('an API server of a version that is not in the catalogue does not get that of the cluster file', async () => {
+  const unknown = (context: Context): Context => telling(context, ['cp-1', RUNNING_PROBE], (told) => told.replace(VERSION, '1.99.0'));
+  await expect(proposed(unknown(edited('')))).rejects.toMatchObject({ code: 'ARTIFACT_VERSION_UNKNOWN' });
+  await expect(proposed(unknown(edited('', 'worker')))).resolves.toBeDefined();
+});
