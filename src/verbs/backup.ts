@@ -30,7 +30,7 @@ const SILENCE = 60 * 60_000;
 export async function backup(open: OpenCluster, { output, lock }: BackupOptions): Promise<Manifest & Pick<Snapshot, 'proof'>> {
   const context = await readAnswering(open);
   const member = memberToAsk(context);
-  const kept = await keptByOperator(open);
+  const kept = await keptByOperator(open, context);
   open.emit({ code: 'stage', stage: 'run', detail: `taking a snapshot on ${member.name}, and trying it there` });
   const snapshot = await takeSnapshot(open, { context, member });
   const { cluster, versions } = context;

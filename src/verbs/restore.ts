@@ -21,6 +21,7 @@ import { stateDirectory } from '../pki/state.ts';
 import { RESTORED_FROM } from '../view/members.ts';
 import { snapshotOf, versionsRunning } from '../view/upgrades.ts';
 import { apply } from './apply.ts';
+import { FIXED_CHECK, refuseOtherFields } from './guards/fixed-fields.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { lockPathOf } from './open/store.ts';
 import { applying } from './planning.ts';
@@ -60,9 +61,15 @@ export async function bringBackFiles(file: string, { manifest, files }: Pick<Bac
   return written;
 }
 
-/** Whether a backup can be restored with the cluster file, if there is one. Throws as refuseOtherCluster. */
-export async function refuseOtherFile(file: string, manifest: Manifest): Promise<void> {
-  if (await exists(file)) refuseOtherCluster((await loadCluster(file)).cluster, manifest);
+/** Whether a backup can be restored with the cluster file, if there is one. Throws as refuseOtherCluster and refuseOtherFields. */
+export async function refuseOtherFile(
+  { file, skipCheck }: Pick<OpenCluster, 'file' | 'skipCheck'>,
+  { manifest, files }: Backup,
+): Promise<void> {
+  if (!(await exists(file))) return;
+  const { cluster } = await loadCluster(file);
+  refuseOtherCluster(cluster, manifest);
+  if (!skipCheck.includes(FIXED_CHECK)) refuseOtherFields(cluster, { files, file });
 }
 
 /** Throws BACKUP_FOREIGN (refused). */

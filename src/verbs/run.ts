@@ -89,7 +89,7 @@ export async function renewCopies(open: OpenCluster, context: Context): Promise<
   if (!lock) return;
   // What encrypts them takes a moment to load.
   const { copyState, keepers } = await import('./state-copies.ts');
-  await copyState(open, { hosts: keepers(context), lock }).catch((error: unknown) => {
+  await copyState(open, { context, hosts: keepers(context), lock }).catch((error: unknown) => {
     if (!isSlipwayError(error)) throw error;
     open.emit({
       code: 'warning',

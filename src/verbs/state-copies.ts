@@ -16,6 +16,7 @@ import { ownIdentity } from '../phases/context/identity.ts';
 import { writePrivateFile } from '../pki/private-files.ts';
 import { INVENTORY } from '../pki/state-files.ts';
 import { readAnswering } from './answering.ts';
+import { FIXED_VALUES, fixedValues } from './guards/fixed-fields.ts';
 import { NAMES, readNodeNames } from './node-names.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { lockPathOf } from './open/store.ts';
@@ -30,13 +31,14 @@ const REMEMBERED = 500;
 
 type Operator = Pick<OpenCluster, 'file' | 'state'>;
 
-/** Everything that a cluster needs and has on the operator's machine. */
-export async function keptByOperator({ file, state }: Operator): Promise<Member[]> {
+/** Everything that a cluster needs and has on the operator's machine, and what a restore compares that with. */
+export async function keptByOperator({ file, state }: Operator, context: Context): Promise<Member[]> {
   const clusterFile = resolve(file);
   const names = await readNodeNames(state.directory);
   return [
     memberOf('cluster.yaml', await readClusterFile(clusterFile)),
     memberOf('cluster.lock', await readFile(lockPathOf(clusterFile))),
+    memberOf(FIXED_VALUES, `${JSON.stringify(fixedValues(context), null, 2)}\n`),
     ...[...(await state.files())].map(([name, bytes]) => memberOf(`state/${name}`, bytes)),
     ...(Object.keys(names).length > 0 ? [memberOf(`state/${NAMES.file}`, JSON.stringify(names))] : []),
   ];
@@ -60,14 +62,17 @@ export async function ownName({ state }: Operator): Promise<string | undefined> 
  * Leaves an encrypted copy of what the operator keeps on the hosts. Throws STATE_COPY_NEWER (refused) where somebody else has left one that this directory does
  * not know of, STATE_NOT_COPIED (failed).
  */
-export async function copyState(open: OpenCluster, { hosts, lock }: { hosts: readonly Host[]; lock: Lock }): Promise<void> {
+export async function copyState(
+  open: OpenCluster,
+  { context, hosts, lock }: { context: Context; hosts: readonly Host[]; lock: Lock },
+): Promise<void> {
   const { cluster, state } = open;
   const { directory } = state;
   const name = (await ownName(open))!;
   const known = [...(await knownIn(directory)).filter((one) => one !== name), name].slice(-REMEMBERED);
   const text = `${known.join('\n')}\n`;
   await writePrivateFile(join(directory, KNOWN), text);
-  const members = [...(await keptByOperator(open)), memberOf(`state/${KNOWN}`, text)];
+  const members = [...(await keptByOperator(open, context)), memberOf(`state/${KNOWN}`, text)];
   const manifest: Omit<Manifest, 'version' | 'files'> = {
     cluster: cluster.name,
     id: ownIdentity({ clusterId: await clusterId(state), inventory: state.inventory() }).id!,
@@ -92,7 +97,7 @@ export async function pushState(open: OpenCluster, lock: Lock): Promise<string[]
   const context = await readAnswering(open);
   const hosts = keepers(context);
   if (hosts.length === 0) throw context.unread!.find(({ host }) => isServer(host))!.error;
-  await copyState(open, { hosts, lock });
+  await copyState(open, { context, hosts, lock });
   return hosts.map(({ name }) => name);
 }
 

@@ -61,11 +61,11 @@ async function fromBackup(backup: Backup, call: Call): Promise<number> {
   const { options, io, name } = call;
   const { cluster } = backup.manifest;
   refuseWrongName(cluster, name);
-  await refuseOtherFile(options.file, backup.manifest);
+  await refuseOtherFile(options, backup);
   const written = await bringBackFiles(options.file, backup);
   if (written.length > 0) io.stderr.write(`From the backup: ${written.join(', ')}\n`);
-  // A backup from the middle of an upgrade has the cluster file of before.
-  await refuseOtherFile(options.file, backup.manifest);
+  // A backup from the middle of an upgrade has the cluster file of before, and any may have an edit that apply refused.
+  await refuseOtherFile(options, backup);
   return withSession('restore', { options, io }, (session) => fromSnapshot(session, { snapshot: snapshotIn(backup), call }));
 }
 

@@ -1,10 +1,8 @@
 import semver from 'semver';
 import { SlipwayError, SlipwayErrors } from '../../base/errors.ts';
 import { several } from '../../base/words.ts';
-import { DATA } from '../../components/etcd.ts';
-import { etcdStore } from '../../components/flanneld.ts';
-import { apiNames, controlPlanes, isControlPlane, isEtcdMember, isNode, isServer, leasesInEtcd } from '../../components/topology.ts';
-import type { Cluster, Host } from '../../config/cluster.ts';
+import { apiNames, controlPlanes, isControlPlane, isEtcdMember, isNode, isServer } from '../../components/topology.ts';
+import type { Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
 import { nodesOfOtherBackends } from '../../phases/nodes.ts';
@@ -13,7 +11,8 @@ import { changesMinor } from '../../phases/rollout/away.ts';
 import { isLoaded } from '../../phases/rollout/turn.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { versionsRunning } from '../../view/upgrades.ts';
-import { runningOn, versionsOf, type FixedFlag } from '../../view/running.ts';
+import { runningOn, versionsOf } from '../../view/running.ts';
+import { fieldChanges } from './fixed-fields.ts';
 
 /**
  * Refuses what apply must not change on a cluster that runs, all of it at once: its version, what is fixed for its life, and a
@@ -100,84 +99,6 @@ function wayOut({ version, wanted, mixed }: { version: string; wanted: string; m
   if (mixed)
     return `an upgrade did not come to its end: slipway upgrade --to ${version} goes on with it, slipway upgrade --rollback takes it back`;
   return `write version: ${version} to the cluster file; slipway upgrade --rollback takes a cluster back to what it had before its last upgrade`;
-}
-
-const STORE = 'nodes whose leases are in another place get other networks for their pods';
-
-interface FixedField {
-  field: string;
-  flag: FixedFlag;
-  /** The flag's value; undefined: it must not be there. */
-  wanted(cluster: Cluster): string | undefined;
-  /** What the file has for a value of the flag. Default: the value. */
-  says?(value: string | undefined): string;
-  /** Why it cannot be changed, as the end of a sentence. */
-  why: string;
-}
-
-const FIXED_FIELDS: readonly FixedField[] = [
-  { field: 'network.podCidr', flag: 'cluster-cidr', wanted: ({ network }) => network.podCidr, why: 'every node has its part of it' },
-  {
-    field: 'network.nodeCidrMaskSize',
-    flag: 'node-cidr-mask-size',
-    wanted: ({ network }) => String(network.nodeCidrMaskSize),
-    why: 'every node has a part of that size',
-  },
-  {
-    field: 'network.serviceCidr',
-    flag: 'service-cluster-ip-range',
-    wanted: ({ network }) => network.serviceCidr,
-    why: 'every Service has an address of it',
-  },
-  {
-    field: 'network.clusterDomain',
-    flag: 'service-account-issuer',
-    wanted: ({ network, components }) => components['kube-apiserver']?.args['service-account-issuer'] ?? issuerOf(network.clusterDomain),
-    says: (value = '') => (value.startsWith(issuerOf('')) ? value.slice(issuerOf('').length) : value),
-    why: 'every token and every name of a Service has it',
-  },
-  {
-    field: 'components.etcd.args.data-dir',
-    flag: 'data-dir',
-    wanted: () => DATA,
-    why: 'a member without its data is none',
-  },
-  {
-    field: 'network.flannel.store',
-    flag: 'kube-subnet-mgr',
-    wanted: (cluster) => (leasesInEtcd(cluster) ? undefined : 'true'),
-    says: (value) => (value === undefined ? 'etcd' : 'kubernetes'),
-    why: STORE,
-  },
-  {
-    field: 'network.flannel.store',
-    flag: 'etcd-prefix',
-    wanted: (cluster) => (leasesInEtcd(cluster) ? etcdStore.prefix : undefined),
-    says: (value) => (value === undefined ? 'kubernetes' : 'etcd'),
-    why: STORE,
-  },
-];
-
-const issuerOf = (domain: string): string => `https://kubernetes.default.svc.${domain}`;
-
-function fieldChanges(context: Context): SlipwayError[] {
-  return FIXED_FIELDS.flatMap(({ field, flag, wanted, says = (value = '') => value, why }) => {
-    const want = wanted(context.cluster);
-    const other = context.cluster.hosts.find(({ name }) => {
-      const found = runningOn(context, name).flags[flag];
-      return found !== undefined && found !== want;
-    });
-    if (!other) return [];
-    const found = runningOn(context, other.name).flags[flag]!;
-    return [
-      new SlipwayError(`${field} is ${says(want)}, and the cluster was made with ${says(found)} (--${flag} on ${other.name})`, {
-        code: 'FIELD_FIXED',
-        category: 'refused',
-        where: { host: other.name },
-        hint: `write ${says(found)} again: it cannot be changed while the cluster lives, because ${why}`,
-      }),
-    ];
-  });
 }
 
 /** A node has its name for life: it stands in its certificates, in the API, and in etcd. */

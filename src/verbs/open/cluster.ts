@@ -15,6 +15,7 @@ import { gather, hostsToRead, type GatherOptions } from '../../phases/context/ga
 import { stateDirectory, type State } from '../../pki/state.ts';
 import { createFleet, type FleetOptions } from '../../remote/fleet.ts';
 import type { Runner, RunnerStats } from '../../remote/runner.ts';
+import { FIXED_CHECK } from '../guards/fixed-fields.ts';
 import { identityProblem, type IdentityOptions } from '../guards/identity.ts';
 import { readNodeNames } from '../node-names.ts';
 import { openAnyState } from './state.ts';
@@ -139,6 +140,7 @@ export async function openCluster({
 /** Throws CHECK_UNKNOWN (usage). */
 function refuseUnknownChecks(ids: readonly string[], verb: string): void {
   const known = [...preflightChecks, ...(verb === 'upgrade' ? upgradeChecks : [])].map(({ id }) => id);
+  if (verb === 'restore') known.push(FIXED_CHECK);
   const unknown = ids.find((id) => !known.includes(id));
   if (unknown === undefined) return;
   const guess = didYouMean(unknown, known);

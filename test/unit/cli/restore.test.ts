@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { memberOf, SNAPSHOT, writeBackup } from '../../../src/backup/archive.ts';
 import { loadCluster } from '../../../src/config/load.ts';
@@ -32,7 +32,11 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true }));
 
 /** Restores a backup of that version which has that cluster file; returns what was said. */
-async function restored(kubernetes: string, text: string): Promise<string> {
+async function restored(
+  kubernetes: string,
+  text: string,
+  { files = {}, args = [] }: { files?: Record<string, string>; args?: string[] } = {},
+): Promise<string> {
   const identity = await generateX25519Identity();
   await writeFile(at('key'), identity);
   await writeBackup(at('backup'), {
@@ -40,13 +44,14 @@ async function restored(kubernetes: string, text: string): Promise<string> {
     members: Object.entries({
       [SNAPSHOT]: 'data',
       'cluster.yaml': text,
+      ...files,
       'cluster.lock': '{"version":1,"artifacts":[]}',
       'state/inventory.json': JSON.stringify({ version: 1, cluster: 'demo', authorities: {}, secrets: {}, certificates: {} }),
     }).map(([name, content]) => memberOf(name, content)),
     lock: { recipients: [await identityToRecipient(identity)] },
   });
   const io = fakeIo({ interactive: false, env: { XDG_STATE_HOME: directory, XDG_CACHE_HOME: directory } });
-  await main(['restore', at('backup'), '-f', at('cluster.yaml'), '--identity', at('key'), '--confirm', 'demo'], io);
+  await main(['restore', at('backup'), '-f', at('cluster.yaml'), '--identity', at('key'), '--confirm', 'demo', ...args], io);
   return io.err();
 }
 
@@ -69,6 +74,38 @@ test('a cluster file without a version comes back with that of the backup, where
   await rm(at('cluster.yaml'));
   await restored(DEFAULT_KUBERNETES_VERSION, CLUSTER);
   expect(await readFile(at('cluster.yaml'), 'utf8')).toBe(CLUSTER);
+});
+
+describe('what is fixed for the life of a cluster', () => {
+  const withNetwork = (field: string): string => `${OLDER}  network: { ${field} }\n`;
+  const EDITED = withNetwork('podCidr: 10.200.0.0/16');
+  const files = { 'fixed.json': '{ "network.podCidr": "10.244.0.0/16" }' };
+
+  test.each([
+    ['podCidr: 10.200.0.0/16', 'podCidr is 10.200.0.0/16', '10.244.0.0/16'],
+    ['nodeCidrMaskSize: 25', 'nodeCidrMaskSize is 25', '24'],
+    ['serviceCidr: 10.97.0.0/16', 'serviceCidr is 10.97.0.0/16', '10.96.0.0/16'],
+    ['clusterDomain: k8s.internal', 'clusterDomain is k8s.internal', 'cluster.local'],
+    ['flannel: { store: etcd }', 'flannel.store is etcd', 'kubernetes'],
+  ])('%s is refused before anything comes back', async (field, is, was) => {
+    await writeFile(at('cluster.yaml'), withNetwork(field));
+    expect(await restored('1.36.3', OLDER)).toContain(`network.${is}, and the cluster file in the backup has ${was} [FIELD_FIXED]`);
+    expect(restoreSnapshot).not.toHaveBeenCalled();
+    expect(existsSync(at('demo.state'))).toBe(false);
+  });
+
+  test('what ran counts, not an edit in the cluster file of the backup', async () => {
+    expect(await restored('1.36.3', EDITED, { files })).toMatch(/From the backup: [^]*was made with 10\.244\.0\.0\/16 \[FIELD_FIXED]/);
+    await writeFile(at('cluster.yaml'), OLDER);
+    expect(await restored('1.36.3', EDITED, { files })).toContain('demo is as it was');
+  });
+
+  test('there is a way past a backup that is wrong, and one that cannot tell is not in the way', async () => {
+    await writeFile(at('cluster.yaml'), OLDER);
+    expect(await restored('1.36.3', EDITED)).toContain('--skip-check fixed-fields');
+    expect(await restored('1.36.3', EDITED, { args: ['--skip-check', 'fixed-fields'] })).toContain('demo is as it was');
+    expect(await restored('1.36.3', `${EDITED}  gone: true\n`)).toContain('demo is as it was');
+  });
 });
 
 test('the plan shows what changes in files', async () => {

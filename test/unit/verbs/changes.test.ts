@@ -6,6 +6,7 @@ import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
 import { refuseChanges, refuseMistaken, refuseMistakenServer } from '../../../src/verbs/guards/changes.ts';
+import { fixedValues } from '../../../src/verbs/guards/fixed-fields.ts';
 import { strayWarnings } from '../../../src/verbs/guards/strays.ts';
 import { contextOf } from '../phases/context.ts';
 
@@ -111,6 +112,21 @@ describe('what a running cluster cannot change', () => {
         'FIELD_FIXED network.flannel.store is kubernetes, and the cluster was made with etcd (--etcd-prefix on cp-1)',
       ),
     ]);
+  });
+
+  test('a backup notes what runs, and what the file says only where nothing does', () => {
+    const edited = contextOf('  network: { podCidr: 10.200.0.0/16, clusterDomain: k8s.internal, flannel: { store: etcd } }');
+    const made = {
+      'network.podCidr': '10.244.0.0/16',
+      'network.nodeCidrMaskSize': '24',
+      'network.serviceCidr': '10.96.0.0/16',
+      'network.clusterDomain': 'cluster.local',
+      'network.flannel.store': 'kubernetes',
+    };
+    expect(fixedValues(running(edited))).toEqual(made);
+    expect(fixedValues(contextOf())).toEqual(made);
+    const inEtcd = running(contextOf(), (text) => text.replaceAll('kube-subnet-mgr=true', 'etcd-prefix=/coreos.com/network'));
+    expect(fixedValues(inEtcd)).toEqual({ ...made, 'network.flannel.store': 'etcd' });
   });
 
   describe('who its hosts are', () => {

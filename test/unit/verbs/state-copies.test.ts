@@ -10,6 +10,7 @@ import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { pullState, type Pulled } from '../../../src/verbs/pull-state.ts';
 import { copyState } from '../../../src/verbs/state-copies.ts';
 import { shellHost, type ShellHost } from '../../helpers/shell-host.ts';
+import { contextOf } from '../phases/context.ts';
 
 const CLUSTER = `spec:
   hosts: [{ name: cp-1, address: 10.0.0.1, roles: [control-plane] }, { name: cp-2, address: 10.0.0.2, roles: [control-plane] }]
@@ -49,6 +50,7 @@ describe('copies of the state directory on the hosts', () => {
       push: (...to: string[]) =>
         run(async (open) =>
           copyState(open, {
+            context: { ...contextOf(), cluster },
             hosts: cluster.hosts.filter((host) => to.includes(host.name)),
             lock: { recipients: [await identityToRecipient(identity)] },
           }),

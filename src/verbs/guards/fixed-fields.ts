@@ -1,0 +1,144 @@
+import * as z from 'zod';
+import { SlipwayError } from '../../base/errors.ts';
+import { DATA } from '../../components/etcd.ts';
+import { etcdStore } from '../../components/flanneld.ts';
+import { leasesInEtcd } from '../../components/topology.ts';
+import type { Cluster } from '../../config/cluster.ts';
+import { parseCluster } from '../../config/parse.ts';
+import type { Context } from '../../phases/context/context.ts';
+import { runningOn, type FixedFlag } from '../../view/running.ts';
+
+const STORE = 'nodes whose leases are in another place get other networks for their pods';
+
+interface FixedField {
+  field: string;
+  flag: FixedFlag;
+  /** The flag's value; undefined: it must not be there. */
+  wanted(cluster: Cluster): string | undefined;
+  /** What the file has for a value of the flag. Default: the value. */
+  says?(value: string | undefined): string;
+  /** Why it cannot be changed, as the end of a sentence. */
+  why: string;
+  /** Nothing in etcd's data depends on it: a restore onto other hosts may change it. */
+  ofHost?: true;
+}
+
+const FIXED_FIELDS: readonly FixedField[] = [
+  { field: 'network.podCidr', flag: 'cluster-cidr', wanted: ({ network }) => network.podCidr, why: 'every node has its part of it' },
+  {
+    field: 'network.nodeCidrMaskSize',
+    flag: 'node-cidr-mask-size',
+    wanted: ({ network }) => String(network.nodeCidrMaskSize),
+    why: 'every node has a part of that size',
+  },
+  {
+    field: 'network.serviceCidr',
+    flag: 'service-cluster-ip-range',
+    wanted: ({ network }) => network.serviceCidr,
+    why: 'every Service has an address of it',
+  },
+  {
+    field: 'network.clusterDomain',
+    flag: 'service-account-issuer',
+    wanted: ({ network, components }) => components['kube-apiserver']?.args['service-account-issuer'] ?? issuerOf(network.clusterDomain),
+    says: (value = '') => (value.startsWith(issuerOf('')) ? value.slice(issuerOf('').length) : value),
+    why: 'every token and every name of a Service has it',
+  },
+  {
+    field: 'components.etcd.args.data-dir',
+    flag: 'data-dir',
+    wanted: () => DATA,
+    why: 'a member without its data is none',
+    ofHost: true,
+  },
+  {
+    field: 'network.flannel.store',
+    flag: 'kube-subnet-mgr',
+    wanted: (cluster) => (leasesInEtcd(cluster) ? undefined : 'true'),
+    says: (value) => (value === undefined ? 'etcd' : 'kubernetes'),
+    why: STORE,
+  },
+  {
+    field: 'network.flannel.store',
+    flag: 'etcd-prefix',
+    wanted: (cluster) => (leasesInEtcd(cluster) ? etcdStore.prefix : undefined),
+    says: (value) => (value === undefined ? 'kubernetes' : 'etcd'),
+    why: STORE,
+  },
+];
+
+const issuerOf = (domain: string): string => `https://kubernetes.default.svc.${domain}`;
+
+const asItIs = (value = ''): string => value;
+
+/** What the cluster file has otherwise than the daemons that run. */
+export function fieldChanges(context: Context): SlipwayError[] {
+  return FIXED_FIELDS.flatMap(({ field, flag, wanted, says = asItIs, why }) => {
+    const want = wanted(context.cluster);
+    const other = context.cluster.hosts.find(({ name }) => {
+      const found = runningOn(context, name).flags[flag];
+      return found !== undefined && found !== want;
+    });
+    if (!other) return [];
+    const found = runningOn(context, other.name).flags[flag]!;
+    return [
+      new SlipwayError(`${field} is ${says(want)}, and the cluster was made with ${says(found)} (--${flag} on ${other.name})`, {
+        code: 'FIELD_FIXED',
+        category: 'refused',
+        where: { host: other.name },
+        hint: `write ${says(found)} again: it cannot be changed while the cluster lives, because ${why}`,
+      }),
+    ];
+  });
+}
+
+/** In a backup: what `fixedValues` were when it was made. */
+export const FIXED_VALUES = 'fixed.json';
+/** What --skip-check calls the comparison with a backup. */
+export const FIXED_CHECK = 'fixed-fields';
+
+type Values = Record<string, string>;
+
+const IN_DATA = FIXED_FIELDS.filter(({ ofHost }) => !ofHost);
+
+const valuesIn = (cluster: Cluster): Values =>
+  Object.fromEntries(IN_DATA.map(({ field, wanted, says = asItIs }) => [field, says(wanted(cluster))]));
+
+/** What the cluster was made with, by field. The file counts only where no daemon tells: it may have an edit that apply refuses. */
+export function fixedValues(context: Context): Values {
+  const running = IN_DATA.flatMap(({ field, flag, says = asItIs }): [string, string][] => {
+    const [found] = context.cluster.hosts.flatMap(({ name }) => runningOn(context, name).flags[flag] ?? []);
+    return found === undefined ? [] : [[field, says(found)]];
+  });
+  return { ...valuesIn(context.cluster), ...Object.fromEntries(running) };
+}
+
+/**
+ * Fresh hosts have no daemons to ask, and the objects in a backup keep the addresses that they have. `file`: where the cluster file is.
+ *
+ * @throws SlipwayError FIELD_FIXED (refused).
+ */
+export function refuseOtherFields(cluster: Cluster, { files, file }: { files: ReadonlyMap<string, Buffer>; file: string }): void {
+  const kept = keptValues(files, file);
+  const others = Object.entries(valuesIn(cluster)).filter(([field, value]) => (kept[field] ?? value) !== value);
+  if (others.length === 0) return;
+  const source = files.has(FIXED_VALUES) ? 'the cluster of the backup was made with' : 'the cluster file in the backup has';
+  throw new SlipwayError(others.map(([field, value]) => `${field} is ${value}, and ${source} ${kept[field]}`).join('; '), {
+    code: 'FIELD_FIXED',
+    category: 'refused',
+    where: { file },
+    hint: `write what the backup has: a restored cluster is the same one, and cannot change that. If you know that the cluster ran with what your file says: --skip-check ${FIXED_CHECK}`,
+  });
+}
+
+/** The backup of an earlier Slipway has only its cluster file to tell. */
+function keptValues(files: ReadonlyMap<string, Buffer>, file: string): Values {
+  const recorded = files.get(FIXED_VALUES);
+  try {
+    if (recorded) return z.record(z.string(), z.string()).parse(JSON.parse(recorded.toString()));
+    return valuesIn(parseCluster(files.get('cluster.yaml')?.toString() ?? '', file).cluster);
+  } catch {
+    // What cannot be read any more must not stand in the way of a restore.
+    return {};
+  }
+}
