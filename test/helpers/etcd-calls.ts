@@ -1,6 +1,6 @@
 // Requests that etcdctl cannot make, written out in protobuf: https://github.com/etcd-io/etcd/blob/main/api/etcdserverpb/rpc.proto
 import { once } from 'node:events';
-import { connect } from 'node:http2';
+import { connect, type IncomingHttpHeaders } from 'node:http2';
 
 /** A field of less than 128 bytes. */
 function field(number: number, content: string | Buffer): Buffer {
@@ -26,8 +26,11 @@ export async function callEtcd({ host, pem }: { host: string; pem: string }, met
       te: 'trailers',
     });
     call.end(Buffer.concat([Buffer.of(0, 0, 0, 0, message.length), message]));
-    const [headers] = (await once(call, 'response')) as [Record<string, string | undefined>];
-    return headers['grpc-message'] ?? Buffer.concat((await call.toArray()) as Buffer[]).toString('latin1');
+    let refusal: unknown;
+    // It stands in the trailers, or in the headers where nothing else is sent.
+    for (const event of ['response', 'trailers']) call.on(event, (fields: IncomingHttpHeaders) => (refusal = fields['grpc-message']));
+    const answer = Buffer.concat((await call.toArray()) as Buffer[]);
+    return answer.length > 0 ? answer.toString('latin1') : String(refusal);
   } finally {
     session.destroy();
   }
