@@ -16,6 +16,12 @@ const digestOfContent = (content: Content): string | undefined => ('text' in con
 export const isOfOtherBytes = ({ path, content }: FileAction, { files, links }: HostState): boolean =>
   path in files ? files[path]!.sha256 !== digestOfContent(content) : path in links;
 
+/**
+ * Where something is made before it takes that path. Hidden from who reads the whole directory: a kubelet would start a pod from it, and may wait
+ * minutes for that one to end before it starts the right one (pkg/kubelet/config/file_linux.go).
+ */
+export const temporaryOf = (path: string): string => `${dirname(path)}/.${basename(path)}.slipway-new`;
+
 /** A unit of systemd, whose state before we came is noted. */
 const isUnitFile = (path: string): boolean => /\/systemd\/system\/[^/]+$/.test(path);
 
@@ -43,7 +49,7 @@ export const file: Kind<FileAction> = {
     return undefined;
   },
   shell({ path, mode, owner, content }, [bytes]) {
-    const temporary = `${path}.slipway-new`;
+    const temporary = temporaryOf(path);
     const chmod = mode === '0600' ? '' : sh`chmod ${mode} ${temporary}; `;
     const chown = owner === 'root:root' ? '' : sh`chown ${owner} ${temporary}; `;
     return (

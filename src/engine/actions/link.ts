@@ -1,6 +1,7 @@
 import { sh } from '../../base/quote.ts';
 import type { LinkAction } from '../step.ts';
 import type { Kind } from './action.ts';
+import { temporaryOf } from './file.ts';
 
 /** Swapped by rename, so that the name never points nowhere. */
 export const link: Kind<LinkAction> = {
@@ -14,5 +15,5 @@ export const link: Kind<LinkAction> = {
   },
   shell: ({ path, target, once }) =>
     (once ? sh`[ ! -e ${path} ] && [ ! -L ${path} ] || exit 0; ` : '') +
-    sh`own ${path}; vacate ${path}; ln -sfn ${target} ${`${path}.slipway-new`}; mv -fT ${`${path}.slipway-new`} ${path}`,
+    sh`own ${path}; vacate ${path}; ln -sfn ${target} ${temporaryOf(path)}; mv -fT ${temporaryOf(path)} ${path}`,
 };

@@ -47,8 +47,9 @@ s_undo() {
   if s_indispensable; then s_report indispensable "$1"; return; fi
   while IFS= read -r s_p; do
     if [ -e "$KEPT/files$s_p" ] || [ -L "$KEPT/files$s_p" ]; then
+      s_new=${s_p%/*}/.${s_p##*/}.slipway-new
       # A disk that is full may be why it failed, and still takes another name for a file.
-      { s_duplicate "$KEPT/files$s_p" "$s_p.slipway-new" || ln -fP "$KEPT/files$s_p" "$s_p.slipway-new"; } && mv -fT "$s_p.slipway-new" "$s_p"
+      { s_duplicate "$KEPT/files$s_p" "$s_new" || ln -fP "$KEPT/files$s_p" "$s_new"; } && mv -fT "$s_new" "$s_p"
     elif [ ! -d "$s_p" ]; then rm -f "$s_p"; fi || echo "could not put back $s_p"
   done <"$KEPT/paths"
   cat "$KEPT/record" >>"$RECORD"

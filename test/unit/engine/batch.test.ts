@@ -125,7 +125,7 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
     expect(readFileSync(join(root, 'flushed'), 'utf8').replaceAll(root, '').trim().split('\n')).toEqual([
       '/var/before/files/etc/theirs while it is theirs',
       '/var/owned while it is theirs',
-      '/etc/theirs.slipway-new while it is theirs',
+      '/etc/.theirs.slipway-new while it is theirs',
       '/var/wanted while it is ours',
     ]);
   });

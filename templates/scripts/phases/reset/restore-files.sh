@@ -13,7 +13,7 @@ s_listed() { grep -qsxF -e "$2" "$s_before/$1"; }
 sort -ru "$VAR/owned" 2>/dev/null | while read -r s_p; do
   case $s_p in "$VAR" | "$VAR"/* | "$OPT"/*) continue ;; /*/*) ;; *) continue ;; esac
   # Half a file, where the power went while it was written.
-  rm -f "$s_p.slipway-new"
+  rm -f "${s_p%/*}/.${s_p##*/}.slipway-new"
   if [ -e "$s_before/files$s_p" ] || [ -L "$s_before/files$s_p" ]; then
     s_remove "$s_p"
     mkdir -p "${s_p%/*}"
