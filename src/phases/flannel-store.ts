@@ -11,7 +11,7 @@ import { untilDone } from './steps/manifests.ts';
 import { observerOf } from './nodes.ts';
 import { flannelStoreStep } from './steps/step-ids.ts';
 
-/** Of etcd as flannel's store, on a control plane where it is that: `user NAME` for each user, `authentication true`, `config SHA256`. */
+/** Of etcd as flannel's store, on a control plane where it is that: `user NAME` for each user, `authentication true`, `writes PREFIX...` of flannel's, `config SHA256`. */
 export const FLANNEL_STORE_PROBE = {
   name: 'flannel-store',
   script: `[ -s ${etcdStore.key} ] && [ -s /etc/kubernetes/pki/apiserver-etcd-client.key ] || exit 0
@@ -19,11 +19,12 @@ s_e() { timeout 8 ${ETCDCTL} --dial-timeout=2s --command-timeout=5s "$@"; }
 s_users=$(s_e user list) || exit 0
 printf '%s\\n' "$s_users" | sed 's/^/user /'
 s_e auth status | sed -n 's/^Authentication Status: /authentication /p'
+s_e role get ${etcdStore.user} | sed '1,/^KV Write:/d; s/.*(prefix //; s/)$//' | xargs echo writes
 s_e get ${etcdStore.prefix}/config --print-value-only | head -c -1 | sha256sum | sed 's/^/config /; s/ *-$//'`,
 };
 
 /**
- * Gives flannel a user of etcd that may read and write below its prefix, and nothing else; and to those who hold everything, users that may. Until
+ * Gives flannel a user of etcd that may read its settings and write subnets, and nothing else; and to those who hold everything, users that may. Until
  * etcd asks its clients who they are, every certificate of its authority opens all of it: so nobody gets flannel's before that.
  *
  * @see https://etcd.io/docs/v3.6/op-guide/authentication/rbac/
@@ -48,7 +49,10 @@ export const flannelStore: Phase<Context> = {
           script: storeScript(all, config),
           done: {
             probe: FLANNEL_STORE_PROBE.name,
-            lines: [...all, etcdStore.user].map((name) => `user ${name}`).concat('authentication true', `config ${sha256Of(config)}`),
+            lines: [
+              ...[...all, etcdStore.user].map((name) => `user ${name}`),
+              ...['authentication true', `writes ${etcdStore.prefix}/subnets`, `config ${sha256Of(config)}`],
+            ],
           },
         },
       } satisfies Desired,

@@ -28,7 +28,7 @@ test('flannel keeps its leases in etcd: a verified cluster that survives a loss 
   expect(await leases()).toBe('3');
 });
 
-test('may read and write its own prefix of etcd, and nothing else', async () => {
+test('may read its settings in etcd and write subnets, and nothing else', async () => {
   const certificate = await lab.on('w-1', `cat ${etcdStore.certificate} ${etcdStore.key} ${etcdStore.authority}`);
   await lab.on('cp-1', `umask 077; cat >/run/flannel.pem <<'END'\n${certificate}\nEND`);
   const asked = (words: string): Promise<string> =>
@@ -37,7 +37,15 @@ test('may read and write its own prefix of etcd, and nothing else', async () => 
       `/opt/slipway/bin/etcdctl --endpoints=https://127.0.0.1:2379 --cacert=/etc/kubernetes/pki/etcd-ca.crt --cert=/run/flannel.pem --key=/run/flannel.pem ${words} 2>&1 || :`,
     );
   expect(await asked(`get ${etcdStore.prefix}/config`)).toContain('"SubnetLen": 24');
-  for (const words of ['get --prefix --limit=1 /registry/secrets', 'put /registry/x y', 'member remove 1', 'user list', 'auth disable'])
+  const settings = [`put ${etcdStore.prefix}/config {}`, `del ${etcdStore.prefix}/config`];
+  for (const words of [
+    ...settings,
+    'get --prefix --limit=1 /registry/secrets',
+    'put /registry/x y',
+    'member remove 1',
+    'user list',
+    'auth disable',
+  ])
     expect(await asked(words)).toContain('permission denied');
   const host = /address: ([\d.]+), roles: \[control-plane/.exec(written)![1]!;
   const status = (port: number) => statusOf({ host, port, pem: certificate, method: 'GET', path: '/version' });
@@ -49,6 +57,13 @@ test('may read and write its own prefix of etcd, and nothing else', async () => 
   expect({ itself: own.includes('SubnetLen'), beyond: own.includes('/registry/') }).toEqual({ itself: true, beyond: false });
   expect(await callEtcd(flannel, 'Txn', nested(range(`${etcdStore.prefix}/config`, '')))).toContain('SubnetLen');
   expect(await callEtcd(flannel, 'Txn', nested(range('/registry/namespaces/default', '')))).toContain('permission denied');
+});
+
+test('loses the right to write its settings, which an earlier Slipway gave it', async () => {
+  await lab.on('cp-1', `${ETCDCTL} role grant-permission ${etcdStore.user} --prefix=true readwrite ${etcdStore.prefix}/`);
+  await lab.ok('apply', '--yes');
+  expect(await lab.on('cp-1', `${ETCDCTL} role get ${etcdStore.user}`)).not.toContain(`(prefix ${etcdStore.prefix}/)`);
+  expect((await lab.slipway('plan', '--detailed-exitcode')).exitCode).toBe(0);
 });
 
 test('a node that is removed leaves no lease', async () => {
