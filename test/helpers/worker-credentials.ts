@@ -59,6 +59,11 @@ export async function refusedToWorker(lab: TestLab, kubectl: string): Promise<st
     );
     if (other !== 403) found.push(`${owner}: changes the status of w-2: ${other}`);
     if (owner === 'flannel' && itself !== 200) found.push(`${owner}: does not change the status of its own node: ${itself}`);
+    const deadly = annotating('w-1', { 'flannel.alpha.coreos.com/public-ip': '::1' });
+    for (const path of [deadly.path, '/api/v1/nodes/w-1']) {
+      const status = await statusOf({ host: server, port: 6443, pem, ...deadly, path });
+      if (status !== 403) found.push(`${owner}: gives ${path} an address that ends every flanneld: ${status}`);
+    }
     for (const port of [2379, 2380]) {
       const status = await statusOf({ host: server, port, pem, method: 'GET', path: '/health' });
       if (status !== undefined) found.push(`${owner}: etcd answers on ${port}: ${status}`);
@@ -70,10 +75,10 @@ export async function refusedToWorker(lab: TestLab, kubectl: string): Promise<st
 const readCluster = async (lab: TestLab): Promise<string> => (await execa('cat', ['cluster.yaml'], { cwd: lab.directory })).stdout;
 
 /** What flannel writes when it has its network; kubectl would read it first, which flannel may not. */
-const annotating = (node: string) => ({
+const annotating = (node: string, annotations: object = { 'slipway.dev/tried': 'yes' }) => ({
   method: 'PATCH',
   path: `/api/v1/nodes/${node}/status`,
-  body: JSON.stringify({ metadata: { annotations: { 'slipway.dev/tried': 'yes' } } }),
+  body: JSON.stringify({ metadata: { annotations } }),
 });
 
 export interface Call {
