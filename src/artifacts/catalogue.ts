@@ -28,7 +28,7 @@ type Others = Omit<ComponentVersions, 'kubernetes' | 'kubelet'>;
 const common: Others = {
   etcd: '3.6.18',
   containerd: '2.4.2',
-  runc: '1.5.2',
+  runc: '1.5.4',
   cniPlugins: '1.9.1',
   flannel: '0.28.4',
   crictl: '1.37.0',
@@ -42,9 +42,12 @@ const common: Others = {
 const table: Readonly<Record<string, Partial<Others>>> = {
   '1.34.4': {},
   '1.35.4': {},
+  '1.35.12': {},
   '1.36.1': {},
   '1.36.3': {},
+  '1.36.8': {},
   '1.37.2': { etcd: '3.7.5' },
+  '1.37.3': { etcd: '3.7.5' },
 };
 
 /** The day on which upstream ends its support of a minor, as https://kubernetes.io/releases/ has it. Of the newest it may not be known yet. */

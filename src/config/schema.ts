@@ -5,7 +5,7 @@ import * as fields from './fields.ts';
 
 export const API_VERSION = 'slipway.dev/v1';
 export const KIND = 'Cluster';
-export const DEFAULT_KUBERNETES_VERSION = '1.37.2';
+export const DEFAULT_KUBERNETES_VERSION = '1.37.3';
 
 export const DEFAULT_CLUSTER_DOMAIN = 'cluster.local';
 /** Where scheduled backups lie when nobody says otherwise. */

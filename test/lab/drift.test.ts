@@ -76,7 +76,9 @@ describe('drift', () => {
         /could not write \S+flannel-node.key: .*\[PATH_PROTECTED\][^]*lsattr -d \/etc\/kubernetes\/pki\/flannel-node.key/,
       ),
     ]);
-    expect(await lab.on('w-1', 'chattr -i /etc/kubernetes/pki/flannel-node.key; ls -A /etc/kubernetes/pki | grep slipway-new || :')).toBe('');
+    expect(await lab.on('w-1', 'chattr -i /etc/kubernetes/pki/flannel-node.key; ls -A /etc/kubernetes/pki | grep slipway-new || :')).toBe(
+      '',
+    );
     await lab.ok('repair', '--yes');
   });
 

@@ -6,9 +6,9 @@ import type { Artefact } from '../types.ts';
  *
  * `npm run build && node test/digests.mjs` adds what is missing from the sites' own lists, and compares the rest with them.
  *
- * So far they are from the lists of others: of Kubernetes and the CNI plugins from kOps (pkg/assets/assetdata), of containerd and runc from the Dockerfile
+ * So far they are from the lists of others: of Kubernetes and the CNI plugins from kOps (pkg/assets/assetdata), of containerd from the Dockerfile
  * of docker:dind, of age and crictl from several who install them, of images from several who run them by digest. The second source for each was whoever else
- * checks the same file; some binaries of Kubernetes have none. Nobody was found who has flanneld 0.28.4, these patches of etcd, or CoreDNS 1.15.0 for arm64.
+ * checks the same file; some binaries of Kubernetes have none. For the newest patches nobody was found: release.test.ts names what is missing.
  */
 export const digests: Readonly<Record<string, string>> = {
   'age 1.3.2 amd64': 'cbe24006683f8eb669266162894b9a522a1af52f2665fbc63a4bb032ed26ac10',
@@ -84,8 +84,6 @@ export const digests: Readonly<Record<string, string>> = {
   'kubelet 1.36.3 arm64': '57205a5daf5883873d87b4914e1e00bdd7707acd075714788cfb0fc1f60bc414',
   'kubelet 1.37.2 amd64': 'a0e0c4baca9d7e1e0a674359f1615b562a1091dc414c6f7a6094ec23aa2cbe59',
   'kubelet 1.37.2 arm64': 'de19336829ed3d3e0dea00bd22663f82e0f6709ded074879854a709e914cdaf6',
-  'runc 1.5.2 amd64': '599f6f94ff8c5057241eff0d54c3c74f95c34935b6457b33fe545defc61e9488',
-  'runc 1.5.2 arm64': 'd10ecae898361832a059be2089bab92d158aec54661b18ed7346ed79628b46b0',
 };
 
 /** The key of an artefact there. */

@@ -155,7 +155,7 @@ export const commands: readonly CommandSpec[] = [
       skipUnreachable,
       ...changing,
     ],
-    examples: ['slipway upgrade', 'slipway upgrade --to 1.37.2 --plan', 'slipway upgrade --to 1.37.2 --yes', 'slipway upgrade --rollback'],
+    examples: ['slipway upgrade', 'slipway upgrade --to 1.37.3 --plan', 'slipway upgrade --to 1.37.3 --yes', 'slipway upgrade --rollback'],
     load: async () => (await import('./upgrade.ts')).upgrade,
   },
   {

@@ -138,7 +138,7 @@ function refuseOldEtcd(context: Context): void {
     throw refusal(
       'ETCD_TOO_OLD',
       `${several(old.map(({ host }) => host))} ${old.length === 1 ? 'runs' : 'run'} etcd ${old[0]!.version}, and the way to etcd ${minor} begins at ${least}`,
-      'slipway apply brings a newer patch, with the version of Kubernetes that runs in the cluster file; then upgrade',
+      'slipway artifacts lock and slipway apply bring a newer patch, with the version of Kubernetes that runs in the cluster file; then upgrade',
     );
 }
 

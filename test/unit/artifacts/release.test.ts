@@ -28,7 +28,7 @@ describe('where upstream publishes', () => {
         'https://github.com/etcd-io/etcd/releases/download/v3.6.18/etcd-v3.6.18-linux-arm64.tar.gz',
         'https://github.com/etcd-io/etcd/releases/download/v3.6.18/SHA256SUMS',
         'https://github.com/containerd/containerd/releases/download/v2.4.2/containerd-static-2.4.2-linux-arm64.tar.gz',
-        'https://github.com/opencontainers/runc/releases/download/v1.5.2/runc.arm64',
+        'https://github.com/opencontainers/runc/releases/download/v1.5.4/runc.arm64',
         'https://github.com/containernetworking/plugins/releases/download/v1.9.1/cni-plugins-linux-arm64-v1.9.1.tgz',
         'https://github.com/flannel-io/flannel/releases/download/v0.28.4/flanneld-arm64',
       ]),
@@ -46,15 +46,14 @@ test('the digest of everything in the catalogue is known, but of what is named h
   const all = kubernetesVersions.flatMap((kubernetesVersion) =>
     (['amd64', 'arm64'] as const).flatMap((arch) => artefactsFor({ kubernetesVersion, arch }).map(digestKey)),
   );
-  expect([...new Set(all)].filter((key) => !(key in digests)).sort()).toEqual([
-    'etcd 3.6.18 amd64',
-    'etcd 3.6.18 arm64',
-    'etcd 3.7.5 amd64',
-    'etcd 3.7.5 arm64',
-    'flanneld 0.28.4 amd64',
-    'flanneld 0.28.4 arm64',
-    'image-coredns 1.15.0 arm64',
-  ]);
+  const kubernetes = ['kube-apiserver', 'kube-controller-manager', 'kube-proxy', 'kube-scheduler', 'kubectl', 'kubelet'];
+  const without = [
+    ...['etcd 3.6.18', 'etcd 3.7.5', 'flanneld 0.28.4', 'runc 1.5.4'],
+    ...['1.35.12', '1.36.8', '1.37.3'].flatMap((version) => kubernetes.map((name) => `${name} ${version}`)),
+  ];
+  expect(new Set(all.filter((key) => !(key in digests)))).toEqual(
+    new Set([...without.flatMap((what) => [`${what} amd64`, `${what} arm64`]), 'image-coredns 1.15.0 arm64']),
+  );
   expect(Object.keys(digests).filter((key) => !all.includes(key))).toEqual([]);
   expect(Object.values(digests).filter((digest) => !/^[0-9a-f]{64}$/.test(digest))).toEqual([]);
 });
