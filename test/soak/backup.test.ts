@@ -105,7 +105,7 @@ describe('backups of three control planes', () => {
     Object.assign(lab.env, { SLIPWAY_BACKUP_PASSPHRASE: 'another' });
     await refused(lab, [`${whole} ${named}`], { code: 'BACKUP_KEY_WRONG', exits: 3 });
     Object.assign(lab.env, { SLIPWAY_BACKUP_PASSPHRASE: PASSPHRASE });
-    await writeFile(clusterFile, text.replace(/^spec:\n/m, '$&  kubernetes: { version: 1.36.3 }\n'));
+    await writeFile(clusterFile, text.replace(/^spec:\n/m, '$&  kubernetes: { version: 1.36.8 }\n'));
     await refused(lab, [`${whole} ${named}`], { code: 'BACKUP_OTHER_VERSION' });
     await writeFile(clusterFile, text.replace(/(metadata: \{ name: )[\w-]+/, '$1other'));
     await refused(lab, [`${whole} ${named}`], { code: 'BACKUP_FOREIGN' });

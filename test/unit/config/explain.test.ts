@@ -18,10 +18,11 @@ describe('explaining a field', () => {
      Fields:
        backend  (vxlan | host-gw | wireguard | udp, default vxlan)
            vxlan works on any network; host-gw is fastest but needs all nodes in one
-           layer-2 network; wireguard encrypts; udp is slow, for old kernels only.
+           layer-2 network; wireguard encrypts; udp is slow, for old kernels on amd64
+           only.
        store  (kubernetes | etcd, default kubernetes)
            Where flannel keeps its leases: the Kubernetes API, or etcd, where it gets
-           a user that may use its own prefix only. Cannot be changed later.
+           a user that may write its subnets only. Cannot be changed later.
        mtu  (576..9216)
            MTU of the pod network. Default: flannel derives it from the interface's.
      "

@@ -20,7 +20,7 @@ test('a new file explains itself', () => {
    metadata: { name: prod }
 
    spec:
-     kubernetes: { version: 1.37.2 }
+     kubernetes: { version: 1.37.3 }
 
      # How to reach the hosts. Each host can override these.
      ssh: { user: admin, identityFile: ~/.ssh/id_ed25519 }

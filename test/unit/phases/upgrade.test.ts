@@ -300,7 +300,7 @@ describe('versions', () => {
   });
 
   test.each([
-    ['1.34.4', '1.36.3', 'MINOR_SKIPPED', 'slipway upgrade --to 1.35.4, then slipway upgrade --to 1.36.3'],
+    ['1.34.4', '1.36.3', 'MINOR_SKIPPED', 'slipway upgrade --to 1.35.12, then slipway upgrade --to 1.36.3'],
     ['1.36.3', '1.36.1', 'VERSION_OLDER', 'slipway upgrade --to 1.36.3'],
   ])('%s does not go to %s', (from, to, code, way) => {
     try {
