@@ -102,7 +102,12 @@ describe('a cluster that has lost all its control planes with their disks', () =
       const address = (await lab.on('cp-4', 'hostname -I')).split(' ')[0]!;
       await writeFile(clusterFile, text.replace(/^.*name: cp-[23],.*\n/gm, '').replace(/(name: cp-1, +address: )[\d.]+/, `$1${address}`));
     });
-    await lab.on('cp-4', `${KUBECTL} delete node cp-2 cp-3`);
+    // As docs/backup.md has it, "Hosts that are gone".
+    for (const [line, name] of text.matchAll(/^.*name: (cp-[23]),.*\n/gm)) {
+      await writeFile(clusterFile, (await readFile(clusterFile, 'utf8')).replace(/^.*name: cp-1,.*\n/m, `$&${line}`));
+      await lab.ok('remove', name!, '--dead', '--yes');
+    }
+    expect(await lab.on('cp-4', `${KUBECTL} get nodes -o name`)).not.toMatch(/cp-[23]/);
     await lab.ok('verify');
   });
 });
