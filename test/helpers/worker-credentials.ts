@@ -59,10 +59,9 @@ export async function refusedToWorker(lab: TestLab, kubectl: string): Promise<st
     );
     if (other !== 403) found.push(`${owner}: changes the status of w-2: ${other}`);
     if (owner === 'flannel' && itself !== 200) found.push(`${owner}: does not change the status of its own node: ${itself}`);
-    const deadly = annotating('w-1', { 'flannel.alpha.coreos.com/public-ip': '::1' });
-    for (const path of [deadly.path, '/api/v1/nodes/w-1']) {
-      const status = await statusOf({ host: server, port: 6443, pem, ...deadly, path });
-      if (status !== 403) found.push(`${owner}: gives ${path} an address that ends every flanneld: ${status}`);
+    for (const [what, call] of Object.entries(TO_ITS_NODE)) {
+      const status = await statusOf({ host: server, port: 6443, pem, ...call, path: `${call.path}?dryRun=All` });
+      if (status !== 403) found.push(`${owner}: gives its node ${what}: ${status}`);
     }
     for (const port of [2379, 2380]) {
       const status = await statusOf({ host: server, port, pem, method: 'GET', path: '/health' });
@@ -74,12 +73,27 @@ export async function refusedToWorker(lab: TestLab, kubectl: string): Promise<st
 
 const readCluster = async (lab: TestLab): Promise<string> => (await execa('cat', ['cluster.yaml'], { cwd: lab.directory })).stdout;
 
-/** What flannel writes when it has its network; kubectl would read it first, which flannel may not. */
-const annotating = (node: string, annotations: object = { 'slipway.dev/tried': 'yes' }) => ({
+/** As flannel writes when it has its network; kubectl would read it first, which flannel may not. */
+const patching = (path: string, metadata: object) => ({
   method: 'PATCH',
-  path: `/api/v1/nodes/${node}/status`,
-  body: JSON.stringify({ metadata: { annotations } }),
+  path: `/api/v1/nodes/${path}`,
+  body: JSON.stringify({ metadata }),
 });
+const annotating = (node: string) => patching(`${node}/status`, { annotations: { 'slipway.dev/tried': 'yes' } });
+
+/** What reaches beyond a node, though it is written to its own object. */
+const TO_ITS_NODE = {
+  'an address that ends every flanneld': patching('w-1/status', { annotations: { 'flannel.alpha.coreos.com/public-ip': '::1' } }),
+  'that address beside its status': patching('w-1', { annotations: { 'flannel.alpha.coreos.com/public-ip': '::1' } }),
+  'a role': patching('w-1/status', { labels: { 'node-role.kubernetes.io/control-plane': '' } }),
+  'an owner': patching('w-1/status', { ownerReferences: [{ apiVersion: 'v1', kind: 'Namespace', name: 'none', uid: '0' }] }),
+  'a finalizer': patching('w-1/status', { finalizers: ['example.com/stay'] }),
+  'a subnet': {
+    method: 'POST',
+    path: '/api/v1/nodes',
+    body: JSON.stringify({ metadata: { name: 'w-1' }, spec: { podCIDR: '10.244.0.0/24' } }),
+  },
+};
 
 export interface Call {
   host: string;
@@ -94,7 +108,7 @@ export interface Call {
 /** The status of the answer; undefined: the server lets nobody in with this certificate. */
 export function statusOf({ host, port, pem, method, path, body }: Call): Promise<number | undefined> {
   return new Promise((resolve) => {
-    const headers = { 'content-type': 'application/merge-patch+json' };
+    const headers = { 'content-type': method === 'PATCH' ? 'application/merge-patch+json' : 'application/json' };
     request({ host, port, path, method, headers, cert: pem, key: pem, rejectUnauthorized: false, timeout: 10_000 }, (answer) => {
       answer.resume();
       resolve(answer.statusCode);
