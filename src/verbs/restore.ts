@@ -21,7 +21,7 @@ import { stateDirectory } from '../pki/state.ts';
 import { RESTORED_FROM } from '../view/members.ts';
 import { snapshotOf, versionsRunning } from '../view/upgrades.ts';
 import { apply } from './apply.ts';
-import { FIXED_CHECK, refuseOtherFields } from './guards/fixed-fields.ts';
+import { FIXED_CHECK, refuseOtherFields } from './fixed-in-backup.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { lockPathOf } from './open/store.ts';
 import { applying } from './planning.ts';

@@ -174,3 +174,12 @@ export function removedNodes({ cluster, states }: Observed): ReadonlySet<string>
   const lines = texts.find((text) => text !== '')?.split('\n') ?? [];
   return new Set(lines.flatMap((line) => /^ours (\S+) "!removed"$/.exec(line)?.[1] ?? []));
 }
+
+/** For hosts that the cluster has and the file does not. Only --dead refuses a kubelet, and a restore takes that back with all else that etcd was told. */
+export function strayHint(names: readonly string[]): string {
+  const [them, one] = names.length === 1 ? ['it', 'it'] : ['them', 'one'];
+  return (
+    `write ${them} to the file again; to take ${one} out of the cluster, slipway remove ${names[0]!} after that, ` +
+    'with --dead where it is gone or was removed so before a restore: until then its kubelet is let in'
+  );
+}

@@ -3,7 +3,7 @@ import { count } from '../../base/words.ts';
 import { versionsOn } from '../../components/declare.ts';
 import { controlPlanes, isControlPlane, isNode, KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
-import { parseNodes, PRINT_NODES, registeredNodes, type Nodes } from '../../view/nodes.ts';
+import { parseNodes, PRINT_NODES, registeredNodes, strayHint, type Nodes } from '../../view/nodes.ts';
 import { settled } from './settled.ts';
 import {
   failing,
@@ -87,13 +87,4 @@ function judge(context: VerifyContext, registered: Nodes | undefined): CheckResu
     message: `${count(expected.length, 'node')} Ready, ${[...new Set(expected.map(versionOf))].join(' and ')}`,
     data: { nodes: found.map(({ name, ready, version: kubelet }) => ({ name, ready: ready === 'True', version: kubelet })) },
   });
-}
-
-/** For hosts that the cluster has and the file does not. Only --dead refuses a kubelet, and a restore takes that back with all else that etcd was told. */
-export function strayHint(names: readonly string[]): string {
-  const [them, one] = names.length === 1 ? ['it', 'it'] : ['them', 'one'];
-  return (
-    `write ${them} to the file again; to take ${one} out of the cluster, slipway remove ${names[0]!} after that, ` +
-    'with --dead where it is gone or was removed so before a restore: until then its kubelet is let in'
-  );
 }

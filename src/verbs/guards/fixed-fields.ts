@@ -1,10 +1,8 @@
-import * as z from 'zod';
 import { SlipwayError } from '../../base/errors.ts';
 import { DATA } from '../../components/etcd.ts';
 import { etcdStore } from '../../components/flanneld.ts';
 import { leasesInEtcd } from '../../components/topology.ts';
 import type { Cluster } from '../../config/cluster.ts';
-import { parseCluster } from '../../config/parse.ts';
 import type { Context } from '../../phases/context/context.ts';
 import { runningOn, type FixedFlag } from '../../view/running.ts';
 
@@ -92,16 +90,12 @@ export function fieldChanges(context: Context): SlipwayError[] {
   });
 }
 
-/** In a backup: what `fixedValues` were when it was made. */
-export const FIXED_VALUES = 'fixed.json';
-/** What --skip-check calls the comparison with a backup. */
-export const FIXED_CHECK = 'fixed-fields';
-
-type Values = Record<string, string>;
+/** By field, as a cluster file has them. */
+export type Values = Record<string, string>;
 
 const IN_DATA = FIXED_FIELDS.filter(({ ofHost }) => !ofHost);
 
-const valuesIn = (cluster: Cluster): Values =>
+export const valuesIn = (cluster: Cluster): Values =>
   Object.fromEntries(IN_DATA.map(({ field, wanted, says = asItIs }) => [field, says(wanted(cluster))]));
 
 /** What the cluster was made with, by field. The file counts only where no daemon tells: it may have an edit that apply refuses. */
@@ -111,34 +105,4 @@ export function fixedValues(context: Context): Values {
     return found === undefined ? [] : [[field, says(found)]];
   });
   return { ...valuesIn(context.cluster), ...Object.fromEntries(running) };
-}
-
-/**
- * Fresh hosts have no daemons to ask, and the objects in a backup keep the addresses that they have. `file`: where the cluster file is.
- *
- * @throws SlipwayError FIELD_FIXED (refused).
- */
-export function refuseOtherFields(cluster: Cluster, { files, file }: { files: ReadonlyMap<string, Buffer>; file: string }): void {
-  const kept = keptValues(files, file);
-  const others = Object.entries(valuesIn(cluster)).filter(([field, value]) => (kept[field] ?? value) !== value);
-  if (others.length === 0) return;
-  const source = files.has(FIXED_VALUES) ? 'the cluster of the backup was made with' : 'the cluster file in the backup has';
-  throw new SlipwayError(others.map(([field, value]) => `${field} is ${value}, and ${source} ${kept[field]}`).join('; '), {
-    code: 'FIELD_FIXED',
-    category: 'refused',
-    where: { file },
-    hint: `write what the backup has: a restored cluster is the same one, and cannot change that. If you know that the cluster ran with what your file says: --skip-check ${FIXED_CHECK}`,
-  });
-}
-
-/** The backup of an earlier Slipway has only its cluster file to tell. */
-function keptValues(files: ReadonlyMap<string, Buffer>, file: string): Values {
-  const recorded = files.get(FIXED_VALUES);
-  try {
-    if (recorded) return z.record(z.string(), z.string()).parse(JSON.parse(recorded.toString()));
-    return valuesIn(parseCluster(files.get('cluster.yaml')?.toString() ?? '', file).cluster);
-  } catch {
-    // What cannot be read any more must not stand in the way of a restore.
-    return {};
-  }
 }

@@ -1,8 +1,7 @@
 import { several } from '../../base/words.ts';
-import { strayHint } from '../../checks/verify/nodes.ts';
 import type { Context } from '../../phases/context/context.ts';
 import { knownMembers } from '../../view/members.ts';
-import { registeredNodes } from '../../view/nodes.ts';
+import { registeredNodes, strayHint } from '../../view/nodes.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 
 /** What the cluster has and the file does not: it stays as it is, and nothing looks after it. */

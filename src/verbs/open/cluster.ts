@@ -15,7 +15,7 @@ import { gather, hostsToRead, type GatherOptions } from '../../phases/context/ga
 import { stateDirectory, type State } from '../../pki/state.ts';
 import { createFleet, type FleetOptions } from '../../remote/fleet.ts';
 import type { Runner, RunnerStats } from '../../remote/runner.ts';
-import { FIXED_CHECK } from '../guards/fixed-fields.ts';
+import { FIXED_CHECK } from '../fixed-in-backup.ts';
 import { identityProblem, type IdentityOptions } from '../guards/identity.ts';
 import { readNodeNames } from '../node-names.ts';
 import { openAnyState } from './state.ts';
