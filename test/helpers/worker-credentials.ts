@@ -16,6 +16,7 @@ type Owner = keyof typeof CREDENTIALS;
 /** What none of them may be good for. */
 const TO_NONE = [
   'get secrets -A',
+  'get pod -n kube-system of-another-node',
   'get configmap -n kube-system slipway-manifests',
   'get --raw /api/v1/nodes/w-2/proxy/pods',
   'get nodes --as=slipway-admin',
