@@ -57,9 +57,11 @@ const endOfSupport: Readonly<Record<string, string>> = {
   '1.36': '2027-06-28',
 };
 
+/** `1.37` of `1.37.3`. */
+export const minorOf = (version: string): string => version.split('.').slice(0, 2).join('.');
+
 /** ISO 8601, without a time; undefined: not known. */
-export const supportEnds = (kubernetesVersion: string): string | undefined =>
-  endOfSupport[kubernetesVersion.split('.').slice(0, 2).join('.')];
+export const supportEnds = (kubernetesVersion: string): string | undefined => endOfSupport[minorOf(kubernetesVersion)];
 
 /** In ascending order. */
 export const kubernetesVersions: readonly string[] = Object.keys(table);

@@ -9,6 +9,7 @@ import { killedAt, watched, whenDone } from '../helpers/apply.ts';
 import { END_DEAD, mountDead } from '../helpers/dead-mount.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { refused } from '../helpers/refused.ts';
+import { atVersion, OLD } from '../helpers/versions.ts';
 
 const SERVERS = ['cp-1', 'cp-2', 'cp-3'];
 
@@ -105,7 +106,7 @@ describe('backups of three control planes', () => {
     Object.assign(lab.env, { SLIPWAY_BACKUP_PASSPHRASE: 'another' });
     await refused(lab, [`${whole} ${named}`], { code: 'BACKUP_KEY_WRONG', exits: 3 });
     Object.assign(lab.env, { SLIPWAY_BACKUP_PASSPHRASE: PASSPHRASE });
-    await writeFile(clusterFile, text.replace(/^spec:\n/m, '$&  kubernetes: { version: 1.36.8 }\n'));
+    await writeFile(clusterFile, atVersion(text, OLD));
     await refused(lab, [`${whole} ${named}`], { code: 'BACKUP_OTHER_VERSION' });
     await writeFile(clusterFile, text.replace(/(metadata: \{ name: )[\w-]+/, '$1other'));
     await refused(lab, [`${whole} ${named}`], { code: 'BACKUP_FOREIGN' });

@@ -1,5 +1,5 @@
 import semver from 'semver';
-import { componentVersions, kubernetesVersions, versionOf } from '../../artifacts/catalogue.ts';
+import { componentVersions, kubernetesVersions, minorOf, versionOf } from '../../artifacts/catalogue.ts';
 import { groupBy } from '../../base/group.ts';
 import { several } from '../../base/words.ts';
 import type { ClusterStatus } from '../../verbs/status.ts';
@@ -29,7 +29,7 @@ export function versionsText(
       ...(back === undefined || back === newest ? [] : [`  or back to ${back}: slipway upgrade --rollback`]),
     ];
   if (next === newest) return [`An upgrade has not come to its end: slipway upgrade --to ${newest} finishes it.`];
-  const minor = newest.split('.').slice(0, 2).join('.');
+  const minor = minorOf(newest);
   const support =
     supportEnds === undefined
       ? []

@@ -1,5 +1,5 @@
 import semver from 'semver';
-import { componentVersions, kubernetesVersions } from '../../artifacts/catalogue.ts';
+import { componentVersions, kubernetesVersions, minorOf } from '../../artifacts/catalogue.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { several } from '../../base/words.ts';
 import { controlPlanes } from '../../components/topology.ts';
@@ -128,7 +128,7 @@ export function refuseUnsafeVersions(context: Context): void {
 const ETCD_BEFORE: Readonly<Record<string, string>> = { '3.7': '3.6.11' };
 
 function refuseOldEtcd(context: Context): void {
-  const minor = context.versions.etcd.replace(/\.\d+$/, '');
+  const minor = minorOf(context.versions.etcd);
   const least = ETCD_BEFORE[minor];
   const members = versionsOf(context, 'etcd');
   // Once a member has it, the way on is the shorter one.
