@@ -1,6 +1,6 @@
 /** Tests run as native ES modules; swc strips the types and tsc checks them in `npm run check`. */
 const common = {
-  testEnvironment: 'node',
+  testEnvironment: '<rootDir>/test/environment.mjs',
   extensionsToTreatAsEsm: ['.ts'],
   transform: {
     '^.+\\.ts$': [

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
+import { bundling } from './bundling.mjs';
 import { nodeDirectory, packageDirectory } from './node.mjs';
 
 /** The newest that needs no library which small systems lack (26 wants libatomic). */
@@ -34,19 +35,17 @@ const scratch = mkdtempSync(join(output, '.making-'));
 try {
   const program = join(scratch, 'slipway.cjs');
   await build({
+    ...bundling,
     stdin: {
-      contents: "import { main } from './src/cli/main.ts'; main(process.argv.slice(2)).then((code) => void (process.exitCode = code));",
+      contents: "import { start } from './src/cli/main.ts'; start();",
       resolveDir: root,
     },
     outfile: program,
-    bundle: true,
-    platform: 'node',
     format: 'cjs',
-    alias: { '@peculiar/x509': '@peculiar/x509/build/x509.es.js' },
-    // ssh2 does without its compiled parts where they cannot be loaded.
-    external: ['*.node'],
-    plugins: [{ name: 'texts', setup: ({ onLoad }) => onLoad({ filter: /src\/base\/package-root\.ts$/ }, () => ({ contents: inside })) }],
-    logLevel: 'warning',
+    plugins: [
+      ...bundling.plugins,
+      { name: 'texts', setup: ({ onLoad }) => onLoad({ filter: /src\/base\/package-root\.ts$/ }, () => ({ contents: inside })) },
+    ],
   });
   const node = nodeDirectory(NODE, arch);
   const blob = join(scratch, 'blob');

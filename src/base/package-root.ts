@@ -1,15 +1,14 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
-import { fileURLToPath } from 'node:url';
 
 // The executable has the package's texts inside it, and what packaging/executable.mjs writes in the place of this file: one that adds an export adds it there.
 
 /** The directory with package.json, bin/ and templates/: the same from src/ and from dist/src/. */
 export function packageRoot(): string {
-  let directory = dirname(fileURLToPath(import.meta.url));
+  let directory = import.meta.dirname;
   while (!existsSync(join(directory, 'package.json'))) {
     const parent = dirname(directory);
-    if (parent === directory) throw new Error('package.json not found above ' + fileURLToPath(import.meta.url));
+    if (parent === directory) throw new Error('package.json not found above ' + import.meta.dirname);
     directory = parent;
   }
   return directory;

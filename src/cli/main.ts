@@ -11,6 +11,13 @@ import { errorText, exitCodeFor, told } from './result/error-text.ts';
 import { painter } from './style.ts';
 import { columnsOf, guarded } from './writer.ts';
 
+/** Runs the command line of this process, and sets its exit code. */
+export function start(): void {
+  // Nothing is left to do and the command has not ended: that must not look like success. 13 is what Node.js says of a module that waits in vain.
+  process.once('beforeExit', () => (process.exitCode ??= 13));
+  void main(process.argv.slice(2)).then((code) => (process.exitCode = code));
+}
+
 /** Runs one command line and returns the exit code. */
 export async function main(argv: readonly string[], io: Io = processIo()): Promise<number> {
   hideEnvironment({ ...io.env, ...io.secrets });

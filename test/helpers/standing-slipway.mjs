@@ -2,7 +2,9 @@
 // each time, its modules and a cold compiler, is more than half of a short run.
 import { Readable, Writable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
-import { main } from '../../dist/cli/main.js';
+import { load } from '../../bin/load.js';
+
+const { main } = load('./main.js');
 
 process.on('message', async ({ directory, args }) => {
   process.chdir(directory);

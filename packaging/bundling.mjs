@@ -1,0 +1,23 @@
+/** What ssh2 has a compiler make at its installation stays in its package. It does without where that is not found. */
+const compiledParts = {
+  name: 'compiled parts',
+  setup({ onResolve }) {
+    onResolve({ filter: /sshcrypto\.node$/ }, ({ path }) => ({ path: `ssh2/lib/protocol/${path.slice(2)}`, external: true }));
+    onResolve({ filter: /^cpu-features$/ }, () => ({ external: true }));
+  },
+};
+
+/** Handlebars keeps track of every piece of a template if it finds this library, for source maps that nobody asks it for. */
+const noSourceMaps = {
+  name: 'no source maps',
+  setup: ({ onLoad }) => onLoad({ filter: /node_modules\/source-map\// }, () => ({ contents: 'module.exports = {};' })),
+};
+
+/** Options of esbuild that the package and the executable have in common. */
+export const bundling = {
+  bundle: true,
+  platform: 'node',
+  alias: { '@peculiar/x509': '@peculiar/x509/build/x509.es.js' },
+  plugins: [compiledParts, noSourceMaps],
+  logLevel: 'warning',
+};
