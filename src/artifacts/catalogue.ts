@@ -66,6 +66,11 @@ export const supportEnds = (kubernetesVersion: string): string | undefined => en
 /** In ascending order. */
 export const kubernetesVersions: readonly string[] = Object.keys(table);
 
+/** The newest of each minor, among versions in ascending order. Earlier patches have known faults, and are there for clusters that run them. */
+export const newestPatches = (known: readonly string[] = kubernetesVersions): string[] => [
+  ...new Map(known.map((version) => [minorOf(version), version])).values(),
+];
+
 /** Files of each artefact that is not an image. An image has one file, NAME.tar. */
 const binaries = {
   'kube-apiserver': ['kube-apiserver'],

@@ -1,5 +1,5 @@
 import { basename, dirname } from 'node:path';
-import { kubernetesVersions, minorOf, supportEnds } from '../../artifacts/catalogue.ts';
+import { kubernetesVersions, newestPatches, supportEnds } from '../../artifacts/catalogue.ts';
 import { sha256Of } from '../../base/digest.ts';
 import * as fields from '../../config/fields.ts';
 import { overlaps } from '../../config/addresses.ts';
@@ -123,8 +123,7 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
       person.choose({
         message: 'Which Kubernetes?',
         choices: kubernetesVersions
-          // Earlier patches have known faults, and are there for clusters that run them.
-          .filter((version, i) => version === now || minorOf(version) !== minorOf(kubernetesVersions[i + 1] ?? ''))
+          .filter((version) => version === now || newestPatches().includes(version))
           .reverse()
           .map((version) => ({ value: version, name: `${version.padEnd(8)}${supported(version)}` })),
         default: now,

@@ -1,5 +1,5 @@
 import semver from 'semver';
-import { componentVersions, kubernetesVersions, minorOf } from '../../artifacts/catalogue.ts';
+import { componentVersions, kubernetesVersions, minorOf, newestPatches } from '../../artifacts/catalogue.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { several } from '../../base/words.ts';
 import { controlPlanes } from '../../components/topology.ts';
@@ -19,17 +19,13 @@ const NODE_SKEW = 3;
 
 /** The newest version of each minor on the way, the last one as wanted. No minor may be left out. */
 export function ladder(from: string, to: string, known: readonly string[] = kubernetesVersions): string[] {
-  const between = known.filter((version) => semver.minor(version) > semver.minor(from) && semver.minor(version) < semver.minor(to));
-  const newest = new Map(between.toSorted(semver.compare).map((version) => [semver.minor(version), version]));
-  return [...newest.values(), to];
+  const isBetween = (version: string): boolean => semver.minor(version) > semver.minor(from) && semver.minor(version) < semver.minor(to);
+  return [...newestPatches(known).filter(isBetween), to];
 }
 
 /** Where a cluster goes next: the newest patch of its minor, else that of the next minor. Undefined: this Slipway knows none. */
 export function nextVersion(from: string, known: readonly string[] = kubernetesVersions): string | undefined {
-  const newer = known.filter((version) => semver.gt(version, from)).toSorted(semver.compare);
-  return [0, 1]
-    .map((step) => newer.findLast((version) => semver.minor(version) === semver.minor(from) + step))
-    .find((version) => version !== undefined);
+  return newestPatches(known).find((version) => semver.gt(version, from) && semver.minor(version) <= semver.minor(from) + 1);
 }
 
 /** Where a cluster can go from what runs. */
