@@ -7,7 +7,7 @@ import { BIN } from '../../components/topology.ts';
 import type { Component, FileSpec, Flag, Reference, UnitSpec } from '../../components/component.ts';
 import type { Host } from '../../config/cluster.ts';
 import { digestOf, wantedDigest } from '../../engine/plan.ts';
-import { stepId, waiting, type Content, type Desired, type FileAction, type UnitAction } from '../../engine/step.ts';
+import { stepId, waiting, type Content, type Desired, type FileAction, type StepId, type UnitAction } from '../../engine/step.ts';
 import { artefactVersion, lockedDigest, packageSteps } from '../deliver-artifacts.ts';
 import { foreignUnits } from '../foreign/units.ts';
 import { certificateState, referenceState } from '../issue-certificates.ts';
@@ -51,12 +51,13 @@ export const stepsOf = (installations: readonly Installation[]): Desired[] =>
 
 function installationOf(context: Context, host: Host, { component, declaration }: Declared): Installation {
   const steps: Desired[] = [];
+  const own = (slug: string): StepId => stepId(host.name, component.name, slug);
   const add = (
-    slug: string,
+    id: StepId,
     summary: string,
     { needs = [], after = [], ...action }: Desired['action'] & Pick<Desired, 'needs' | 'after'>,
   ): void => {
-    steps.push(waiting({ id: stepId(host.name, component.name, slug), host: host.name, summary, action }, { needs, after }));
+    steps.push(waiting({ id, host: host.name, summary, action }, { needs, after }));
   };
   const {
     user,
@@ -71,9 +72,9 @@ function installationOf(context: Context, host: Host, { component, declaration }
   } = declaration;
   const delivered = artefacts.map((name) => deliveryStep(host, name));
 
-  if (user) add('user', `create the system user ${user.name}`, { kind: 'user', ...user });
+  if (user) add(own('user'), `create the system user ${user.name}`, { kind: 'user', ...user });
   for (const { path, mode, owner = 'root:root' } of directories)
-    add(`directory${path}`, `make ${path}`, {
+    add(own(`directory${path}`), `make ${path}`, {
       kind: 'directory',
       path,
       mode,
@@ -83,7 +84,7 @@ function installationOf(context: Context, host: Host, { component, declaration }
   const contents = files.map((file) => ({ file, content: contentOf(context, file) }));
   for (const { file, content } of contents) {
     const { path, mode = '0600', owner = 'root:root' } = file;
-    add(`file${path}`, `write ${path}`, {
+    add(fileStep(host, component, path), `write ${path}`, {
       kind: 'file',
       path,
       mode,
@@ -98,7 +99,7 @@ function installationOf(context: Context, host: Host, { component, declaration }
     const { current } = certificateState(context, host, certificate);
     const issued = context.inventory.certificates[`${host.name}/${certificate.name}`];
     const part = (path: string, kind: 'certificate' | 'key'): void =>
-      add(`file${path}`, `write ${path}`, {
+      add(fileStep(host, component, path), `write ${path}`, {
         kind: 'file',
         path,
         mode: kind === 'key' ? '0600' : '0644',
@@ -114,13 +115,13 @@ function installationOf(context: Context, host: Host, { component, declaration }
     part(certificate.certificatePath, 'certificate');
   }
   for (const [path, target] of Object.entries(links))
-    add(`link${path}`, `point ${path} to ${target}`, { kind: 'link', path, target, needs: delivered });
+    add(own(`link${path}`), `point ${path} to ${target}`, { kind: 'link', path, target, needs: delivered });
   for (const [path, target] of Object.entries(conveniences))
-    add(`link${path}`, `point ${path} to ${target}, unless something is there`, { kind: 'link', path, target, once: true });
+    add(own(`link${path}`), `point ${path} to ${target}, unless something is there`, { kind: 'link', path, target, once: true });
   for (const name of artefacts) {
     const version = artefactVersion(context, host, name);
     for (const file of isLinked(name) ? filesOf(name) : []) {
-      add(`link/${file}`, `switch ${file} to ${version}`, {
+      add(own(`link/${file}`), `switch ${file} to ${version}`, {
         kind: 'link',
         path: `${BIN}/${file}`,
         target: `../${name}/${version}/${file}`,
@@ -128,7 +129,7 @@ function installationOf(context: Context, host: Host, { component, declaration }
       });
     }
   }
-  if (sysctls) add('sysctls', 'set kernel parameters', { kind: 'sysctl', settings: sysctls });
+  if (sysctls) add(own('sysctls'), 'set kernel parameters', { kind: 'sysctl', settings: sysctls });
   if (!unit) return { host, component, inputs: steps, start: undefined };
   const unitText = unitRenderer(context, host, { component, unit });
   const { digest, wish } = unitDigests(context, host, { component, declaration, text: unitText(''), contents });
