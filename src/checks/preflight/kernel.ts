@@ -12,7 +12,7 @@ interface Need {
 }
 
 const load = (module: string): string =>
-  `Try modprobe ${module}; where the module is missing, install the distribution's full kernel (such as linux-modules-extra or kernel-modules-extra), and in a container let the machine load it.`;
+  `Try modprobe ${module}; where the module is missing, install the distribution's full kernel (such as linux-modules-extra-$(uname -r) or kernel-modules-extra-$(uname -r)), and in a container let the machine load it.`;
 
 const needs: readonly Need[] = [
   {

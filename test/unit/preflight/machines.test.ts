@@ -331,7 +331,7 @@ describe('commands', () => {
 
 describe('kernel', () => {
   const load = (module: string) =>
-    `Try modprobe ${module}; where the module is missing, install the distribution's full kernel (such as linux-modules-extra or kernel-modules-extra), and in a container let the machine load it.`;
+    `Try modprobe ${module}; where the module is missing, install the distribution's full kernel (such as linux-modules-extra-$(uname -r) or kernel-modules-extra-$(uname -r)), and in a container let the machine load it.`;
 
   test('what every node needs', () => {
     expect(findings({ facts: { 'w-1': kernelFeatures({ overlay: false, bridgeNetfilter: false }) } })).toEqual([
