@@ -351,7 +351,7 @@ function nameOf(key: string, { answers, facts }: Known): string {
 
 function supported(version: string): string {
   const end = supportEnds(version);
-  return end === undefined ? 'supported upstream' : `supported upstream until ${end}`;
+  return end === undefined ? 'supported upstream' : `end of upstream's support: ${end}`;
 }
 
 function faultOf(result: { success: boolean; error?: { issues: readonly { message: string }[] } | undefined }): string | undefined {
