@@ -8,11 +8,12 @@ import { megabytes, rounded } from './results.mjs';
 
 /**
  * One run of slipway: seconds since its start at which each stage was over, what it waited for, and what it cost the operator's process. `verb`: with its
- * arguments; `done` is called before it verifies.
+ * arguments; `done` is called before it verifies; `node`: the one that a running cluster is to get.
  */
-export async function slipway(lab, { name, verb = ['apply'], done }) {
+export async function slipway(lab, { name, verb = ['apply'], done, node }) {
   const file = join(lab.work, `${name}.ndjson`);
   writeFileSync(file, '');
+  const nodeSeen = node && untilNodeIsReady(lab, node);
   const began = Date.now();
   const watching = done && whenWritten(file, '"stage":"verify"', done);
   let dnsSeen;
@@ -26,7 +27,7 @@ export async function slipway(lab, { name, verb = ['apply'], done }) {
     .trim()
     .split('\n')
     .map((line) => JSON.parse(line));
-  const found = read(events, { began, ready: await readyAt(lab, await dnsSeen) });
+  const found = read(events, { began, ready: await readyAt(lab, { dnsSeen: await dnsSeen, nodeSeen: await nodeSeen }) });
   return {
     ...found,
     seconds: rounded(run.seconds),
@@ -57,26 +58,30 @@ function whenWritten(file, text, then) {
 /** How the event begins. */
 const DNS_APPLIED = `"step.done","step":{"id":"${addonStep({ name: 'cp-1' }, 'coredns')}"`;
 
-/** Resolves with the moment, in ms, at which a watch has seen both pods of CoreDNS Ready, as the scripts see it; with Infinity if it has not. */
+/** Resolves with the moment, in ms, at which a watch on the control plane has ended well, as the scripts see things; with Infinity if it has not. */
+const seen = (lab, watch) =>
+  lab.ssh(lab.addresses[0], watch).then(
+    () => Date.now(),
+    () => Infinity,
+  );
+
 const untilDnsIsReady = (lab) =>
-  lab
-    .ssh(lab.addresses[0], `${KUBECTL} -n kube-system wait deployment coredns '--for=jsonpath={.status.readyReplicas}=2' --timeout=60s`)
-    .then(
-      () => Date.now(),
-      () => Infinity,
-    );
+  seen(lab, `${KUBECTL} -n kube-system wait deployment coredns '--for=jsonpath={.status.readyReplicas}=2' --timeout=60s`);
+
+const untilNodeIsReady = (lab, node) =>
+  seen(lab, ['create', 'condition=Ready'].map((what) => `${KUBECTL} wait node ${node} --for=${what} --timeout=60s`).join(' && '));
 
 /**
  * When the last node and the last pod of CoreDNS were Ready for certain, in ms: a verify that has seen it comes later. The API server notes whole
- * seconds, so it is the end of that second, unless a watch has seen the pods before.
+ * seconds, so it is the end of that second, unless a watch has seen them before.
  */
-async function readyAt(lab, dnsSeen = Infinity) {
+async function readyAt(lab, { dnsSeen = Infinity, nodeSeen = Infinity }) {
   const stdout = await lab.ssh(
     lab.addresses[0],
     `${KUBECTL} get nodes -o json; ${KUBECTL} -n kube-system get pods -l k8s-app=kube-dns -o json`,
   );
   const [nodes, pods] = stdout.split(/(?<=^})\n/m).map((text) => (text.trim() === '' ? undefined : JSON.parse(text)));
-  return Math.max(lastReady(nodes), Math.min(lastReady(pods), dnsSeen));
+  return Math.max(Math.min(lastReady(nodes), nodeSeen), Math.min(lastReady(pods), dnsSeen));
 }
 
 function lastReady({ items }) {

@@ -92,7 +92,7 @@ until grep -qs -e --${FLAG.name}= $(pgrep -x kube-apiserver | sed 's|.*|/proc/&/
     const again = await slipway(lab, { name: 'again' });
     if (again.steps !== 0) throw new Error(`the second apply did ${again.steps} steps`);
     writeFileSync(lab.clusterFile, all);
-    const joined = await slipway(lab, { name: 'join', verb: ['join', LAST] });
+    const joined = await slipway(lab, { name: 'join', verb: ['join', LAST], node: LAST });
     const flags = `  components: { kube-apiserver: { args: { ${FLAG.name}: ${FLAG.value} } } }\n`;
     writeFileSync(lab.clusterFile, all.replace(/^spec:\n/m, `$&${flags}`));
     const flag = await slipway(lab, { name: 'flag' });
