@@ -35,9 +35,10 @@ export function scheduledBackups(
       return path === undefined ? [] : [{ host, time: Number(time) * 1000, bytes: Number(bytes), path }];
     }),
   );
-  const last = newest(made);
-  // One from a clock that was far ahead would hide all failures until then.
-  const succeeded = newest(made.filter(({ time }) => time < now + HOURS))?.time ?? 0;
+  // One from a clock that was far ahead would hide all others until then, and all failures.
+  const credible = newest(made.filter(({ time }) => time < now + HOURS));
+  const last = credible ?? newest(made);
+  const succeeded = credible?.time ?? 0;
   const failed = newest(
     known.flatMap(({ host, lines }) => {
       const [, time, why] = lines.flatMap((line) => /^failure (\d{1,11}) ?(.{0,600})$/.exec(line) ?? []);

@@ -17,6 +17,11 @@ describe('the scheduled backups of a cluster', () => {
     expect([failed, stopped]).toEqual([undefined, []]);
   });
 
+  test('count from a clock that was far ahead only where there is no other', () => {
+    expect(read(success(-30 * 86_400), success(30)).last?.host).toBe('cp-2');
+    expect(read(success(-30 * 86_400)).last?.host).toBe('cp-1');
+  });
+
   test('may lie where no host is', () => {
     expect(placeOf(read(`timer active\nsuccess ${NOW} 1 s3://spare/a.backup`).last!)).toBe('s3://spare/a.backup by cp-1');
   });
