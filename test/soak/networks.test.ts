@@ -44,6 +44,28 @@ test('flanneld that is to masquerade no more does so at once', async () => {
   expect(await lab.on('cp-1', rules)).toBe('0');
 });
 
+test.each([
+  ['host-gw', 'br0'],
+  ['vxlan', 'br1'],
+])('with %s, pods get their network back when the bridge br0 below it is made anew as %s', async (backend, name) => {
+  const write = await hosts([]);
+  await write(`flannel: { backend: ${backend} }`);
+  const bridge = (link: string): Promise<string> =>
+    lab.on(
+      'w-1',
+      `own=$(ip -o -4 address show scope global | awk '$2 ~ /^(host0|br0)$/ { print $4 }') gateway=$(ip route show default | cut -d' ' -f3)
+ip address flush dev host0; ip link delete br0
+ip link add ${link} address "$(cat /sys/class/net/host0/address)" up type bridge && ip link set host0 master ${link}
+ip address add "$own" dev ${link} && ip route replace default via "$gateway"`,
+    );
+  await lab.on('w-1', 'systemctl mask --now systemd-networkd.socket systemd-networkd.service');
+  await bridge('br0');
+  await lab.ok('apply', '--yes');
+  await bridge(name);
+  await lab.on('w-1', `timeout 60 sh -c 'until ip route show root 10.244.0.0/16 | grep -q via; do sleep 0.5; done'`);
+  await lab.ok('verify');
+});
+
 // Every node needs it, and on an emulated processor a control plane loses its leases.
 const withKvm = (await accelerator(await image({ release: 'bookworm', vm: true }, () => {}))) === 'kvm' ? test : test.skip;
 
