@@ -3,6 +3,9 @@ import type { Cluster } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { finding, list, perNode, type PreflightCheck } from './preflight.ts';
 
+/** The packages of Ubuntu and of the RHEL family, for the kernel that runs. */
+const EXTRA_MODULES = 'linux-modules-extra-$(uname -r) or kernel-modules-extra-$(uname -r)';
+
 interface Need {
   missing(facts: Facts): boolean;
   /** Undefined: always needed. */
@@ -12,7 +15,7 @@ interface Need {
 }
 
 const load = (module: string): string =>
-  `Try modprobe ${module}; where the module is missing, install the distribution's full kernel (such as linux-modules-extra-$(uname -r) or kernel-modules-extra-$(uname -r)), and in a container let the machine load it.`;
+  `Try modprobe ${module}; where the module is missing, install the distribution's full kernel (such as ${EXTRA_MODULES}), and in a container let the machine load it.`;
 
 const needs: readonly Need[] = [
   {
