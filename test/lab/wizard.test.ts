@@ -163,6 +163,7 @@ test('a node of another cluster is named and left out; hosts with one machine-id
     );
     for (const host of ['cp-1', 'w-3']) await lab.on(host, 'echo 0123456789abcdef0123456789abcdef >/etc/machine-id');
     await open();
+    await terminal.until(/Hosts:/);
     await terminal.type(`${address['cp-1']} ${address['w-3']} ${taken}`);
     await terminal.press('Enter');
     await answer(/Name of the cluster:/, 'Enter');
