@@ -1,5 +1,5 @@
 // npm run test:node [-- MAJOR...] [JEST ARGUMENT...]: unit and integration tests with each Node.js that Slipway runs on, and a table of what passed.
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,6 +17,9 @@ useGoModules();
 await installDependencies();
 await installPackages(['unit', 'integration']);
 await build();
+
+/** The build keeps bytecode for one Node.js. */
+const compileFor = (node) => execFileSync(node, [join(root, 'packaging/bundle.mjs')], { stdio: 'inherit' });
 
 const scratch = mkdtempSync(join(tmpdir(), 'slipway-node-'));
 const rows = [];
@@ -36,6 +39,7 @@ for (const version of versions) {
     ...jestArguments,
   ];
   console.log(`== Node.js ${version}`);
+  compileFor(join(bin, 'node'));
   // Programs that tests start find the same one.
   const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` };
   const { status } = spawnSync(join(bin, 'node'), [...flags, ...options], { cwd: root, env, stdio: ['ignore', 'ignore', 'inherit'] });
@@ -43,6 +47,7 @@ for (const version of versions) {
   for (const failure of failuresOf(report)) console.log(failure);
   rows.push({ version, counts: countsOf(report, status) });
 }
+compileFor(process.execPath);
 rmSync(scratch, { recursive: true });
 
 console.log('\nNode.js    passed  failed  skipped');
