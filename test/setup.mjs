@@ -124,13 +124,11 @@ export function useGoModules() {
  * where they can be reached. `optional`: also what only some clusters have; `before`: of the newest version of the minor before instead.
  */
 export async function fetchBinaries({ optional = false, before = false } = {}) {
-  const { artefactsFor, kubernetesVersions } = await import('../dist/src/artifacts/catalogue.js');
+  const { artefactsFor, newestPatches } = await import('../dist/src/artifacts/catalogue.js');
   const { defaultCacheDirectory } = await import('../dist/src/artifacts/directories.js');
   const { obstacleToReleases, sourceFor } = await import('../dist/src/artifacts/sources.js');
   const { createStore } = await import('../dist/src/artifacts/store.js');
-  const minorOf = (version) => version.split('.')[1];
-  const newest = kubernetesVersions.at(-1);
-  const kubernetesVersion = before ? kubernetesVersions.findLast((version) => minorOf(version) !== minorOf(newest)) : newest;
+  const kubernetesVersion = newestPatches().at(before ? -2 : -1);
   const arch = { x64: 'amd64', arm64: 'arm64' }[process.arch];
   const source = process.env.SLIPWAY_ARTIFACTS_SOURCE ?? ((await obstacleToReleases()) ? 'go' : 'release');
   if (source === 'go') await installPackages(['go']);
