@@ -5,7 +5,7 @@ import { basename, dirname, join } from 'node:path';
 import { setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
 import { build, transform } from 'esbuild';
-import { bytecodePath, chunks, compiled } from '../bin/load.js';
+import { bytecodePath, chunks, compiled, sealed } from '../bin/load.js';
 import { optimiseLate } from '../dist/src/base/optimiser.js';
 import { bundling } from './bundling.mjs';
 
@@ -28,7 +28,7 @@ optimiseLate();
 compile();
 
 function compile() {
-  for (const { path, source } of sources) write(bytecodePath(basename(path)), bytecodeOf(source, path));
+  for (const { path, source } of sources) write(bytecodePath(basename(path)), sealed(source, bytecodeOf(source, path)));
 }
 
 function write(path, content) {
