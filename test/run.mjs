@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build, installDependencies, installPackages, requireNode, root, step, useGoModules } from './setup.mjs';
-import { labSuitesFor } from './suites.mjs';
+import { areFollowed, labSuitesFor } from './suites.mjs';
 import { countsOf, failuresOf, onHosts, readArguments, suitesOf, table, verdict } from './totals.mjs';
 
 const { levels, changed, jestArguments } = readArguments(process.argv.slice(2));
@@ -85,11 +85,11 @@ async function node(words, { way = [], stdout = 'ignore', env = {} } = {}) {
 /** Jest's arguments for what has changed since a revision, the working tree included; none: everything. */
 function concerned(level) {
   if (changed === undefined || level === 'soak') return [];
-  if (level !== 'lab') return ['--changedSince', changed];
   const git = (...words) => execFileSync('git', words, { cwd: root, encoding: 'utf8' }).split('\n');
   const files = [...git('diff', '--name-only', changed), ...git('ls-files', '--others', '--exclude-standard')].filter(
     (file) => file !== '',
   );
+  if (level !== 'lab') return areFollowed(files) ? ['--changedSince', changed] : [];
   const suites = labSuitesFor(files);
   // A path that no test has: nothing is run.
   return suites.length === 0 ? ['--testPathPatterns', '^$'] : suites.map((name) => join(root, `test/${level}/${name}.test.ts`));

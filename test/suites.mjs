@@ -28,9 +28,18 @@ export const labSuites = [
 /** Changes here show in no cluster. */
 const elsewhere = [/\.md$/, /^(docs|bench|schema)\//, /^test\/(unit|integration|soak|lint)\//, /^test\/(check|demo|generate)\.mjs$/];
 
+/** But for documents that a suite compares with a cluster. */
+const readBy = { 'docs/security.md': 'install' };
+
+/**
+ * Whether Jest, which follows imports, can tell what else a change of these files concerns. Sources are also run as the built program, and read by the tests of
+ * the repository; templates, documents and fixtures are only read.
+ */
+export const areFollowed = (files) => files.every((file) => /^test\/.+\.ts$/.test(file));
+
 /** The suites on hosts that a change of these files concerns: its own for a suite, all for what all of them run. */
 export function labSuitesFor(files) {
-  const concerned = files.filter((file) => !elsewhere.some((pattern) => pattern.test(file)));
-  const own = concerned.map((file) => /^test\/lab\/(.+)\.test\.ts$/.exec(file)?.[1]);
+  const concerned = files.filter((file) => file in readBy || !elsewhere.some((pattern) => pattern.test(file)));
+  const own = concerned.map((file) => readBy[file] ?? /^test\/lab\/(.+)\.test\.ts$/.exec(file)?.[1]);
   return own.every((name) => name !== undefined) ? labSuites.filter((name) => own.includes(name)) : [...labSuites];
 }

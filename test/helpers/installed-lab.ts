@@ -81,11 +81,11 @@ export async function well(lab: TestLab): Promise<TestLab> {
   return lab;
 }
 
-/** Of everything that decides what an installation amounts to: the built program, templates, and the libraries' versions. */
+/** Of everything that decides what an installation amounts to: the built program, templates, and the libraries' versions. Not its bytecode, which differs with every build. */
 async function digestOfProduct(): Promise<string> {
   const root = packageRoot();
   const sum = createHash('sha256');
-  for (const top of ['dist', 'templates', 'package-lock.json']) {
+  for (const top of ['bin', 'dist/cli', 'templates', 'package-lock.json']) {
     const inside = await readdir(join(root, top), { recursive: true, withFileTypes: true }).catch(() => undefined);
     const files =
       inside === undefined

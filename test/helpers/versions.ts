@@ -1,16 +1,13 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import semver from 'semver';
-import { kubernetesVersions } from '../../src/artifacts/catalogue.ts';
+import { newestPatches } from '../../src/artifacts/catalogue.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../src/config/schema.ts';
 import type { TestLab } from './lab.ts';
 
-const minorBefore = (version: string): string => kubernetesVersions.findLast((each) => semver.minor(each) < semver.minor(version))!;
-
 /** The default version of Kubernetes, and the newest of each of the two minors before. */
 export const NEW = DEFAULT_KUBERNETES_VERSION;
-export const OLD = minorBefore(NEW);
-export const OLDER = minorBefore(OLD);
+export const OLD = newestPatches().at(-2)!;
+export const OLDER = newestPatches().at(-3)!;
 
 /** The text of a cluster file that names no version, with this one. */
 export const atVersion = (text: string, version: string): string => text.replace(/^spec:\n/m, `$&  kubernetes: { version: ${version} }\n`);

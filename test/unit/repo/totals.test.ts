@@ -101,7 +101,8 @@ test('what failed is told again at the end, with how its message begins', () => 
   expect(failuresOf(undefined)).toEqual([]);
 });
 
-const { labSuites, labSuitesFor } = (await import(join(packageRoot(), 'test/suites.mjs'))) as {
+const { areFollowed, labSuites, labSuitesFor } = (await import(join(packageRoot(), 'test/suites.mjs'))) as {
+  areFollowed: (files: string[]) => boolean;
   labSuites: string[];
   labSuitesFor: (files: string[]) => string[];
 };
@@ -110,6 +111,13 @@ test('a change of one suite concerns that one, of the documentation none, and of
   expect(labSuitesFor(['test/lab/reset.test.ts', 'docs/reset.md', 'README.md'])).toEqual(['reset']);
   expect(labSuitesFor(['docs/reset.md', 'test/unit/repo/totals.test.ts'])).toEqual([]);
   expect(labSuitesFor(['test/lab/reset.test.ts', 'templates/kubelet/config.yaml.hbs'])).toEqual(labSuites);
+  expect(labSuitesFor(['docs/security.md'])).toEqual(['install']);
+});
+
+test('imports decide which other tests run only where nothing but tests have changed', () => {
+  expect(areFollowed(['test/unit/repo/totals.test.ts', 'test/helpers/lab.ts'])).toBe(true);
+  for (const file of ['templates/forwarding/apply.sh.hbs', 'bin/load.js', 'docs/errors.md', 'src/cli/main.ts'])
+    expect(areFollowed([file])).toBe(false);
 });
 
 test('the list of suites on hosts has all of them', async () => {
