@@ -23,9 +23,10 @@ describe('an install that is interrupted again and again', () => {
     expect(await converged(lab)).toEqual(await installedResult('pair'));
   });
 
-  test('by Ctrl-C: the running steps are finished, the locks released, exit 130', async () => {
+  test('by Ctrl-C, on hosts that give two sessions: the running steps are finished, the locks released, exit 130', async () => {
     await lab.down();
     lab = await testLab('interruption', { hosts: 2 });
+    await lab.everywhere("echo 'MaxSessions 2' >/etc/ssh/sshd_config.d/sessions.conf && systemctl restart ssh");
     const { exitCode, stderr } = await applyUntil(lab, 5, (process) => process.kill('SIGINT'));
     expect(exitCode).toBe(130);
     expect(stderr).toContain('run the same command again');
