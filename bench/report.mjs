@@ -81,6 +81,13 @@ ${table(
   each(({ cpuSeconds }) => seconds(cpuSeconds)),
 )}
 
+Seconds from its start to its end, with that server on the same processors:
+
+${table(
+  ['seconds', ...sizes.map((hosts) => `${hosts} hosts`)],
+  each((row) => seconds(row.seconds)),
+)}
+
 Memory that it held at most, and how often it asked hosts for something:
 
 ${table(
