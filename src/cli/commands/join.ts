@@ -3,7 +3,7 @@ import type { HostInput } from '../../config/edit.ts';
 import { readClusterFile } from '../../config/load.ts';
 import { parseCluster } from '../../config/parse.ts';
 import { join as joinHosts, withHost } from '../../verbs/join.ts';
-import { hostsTold } from '../../verbs/open/limit.ts';
+import { hostsTold, knownHosts } from '../../verbs/open/limit.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
 import { ending } from '../result/ending.ts';
 import { withSession } from '../run/session.ts';
@@ -20,7 +20,8 @@ export const join: Handler = async ({ args, options: given }, io) => {
   const after = withNew(before);
   const edit = after === before ? undefined : withNew;
   const loaded = parseCluster(after, file);
-  const names = hostsTold(loaded.cluster, described ? [described.name ?? described.address] : args);
+  const told = described ? [described.name ?? described.address] : args;
+  const names = hostsTold(await knownHosts(loaded.cluster, { file, given: told }), told);
   if (names.length === 0)
     throw usage('which hosts?', 'slipway join w-7 w-8, or slipway join --address ADDRESS for one that is not in the cluster file');
   const options = { ...shared, limit: names };

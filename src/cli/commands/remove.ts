@@ -4,7 +4,7 @@ import type { Host } from '../../config/cluster.ts';
 import { loadCluster } from '../../config/load.ts';
 import type { Removal } from '../../phases/remove/removal.ts';
 import { refuseLast } from '../../verbs/guards/leaving.ts';
-import { hostsTold } from '../../verbs/open/limit.ts';
+import { hostsTold, knownHosts } from '../../verbs/open/limit.ts';
 import { remove as removeHosts } from '../../verbs/remove.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
 import { ending } from '../result/ending.ts';
@@ -21,7 +21,7 @@ export const remove: Handler = async ({ args, options: given }, io) => {
   };
   const options = { ...globalOptions(given), limit: args };
   const loaded = await loadCluster(options.file);
-  const names = hostsTold(loaded.cluster, args);
+  const names = hostsTold(await knownHosts(loaded.cluster, { file: options.file, given: args }), args);
   const hosts = loaded.cluster.hosts.filter(({ name }) => names.includes(name));
   refuseLast(loaded.cluster, names);
   return withSession('remove', { options, io, loaded }, async (session) => {

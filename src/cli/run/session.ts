@@ -7,7 +7,7 @@ import type { LoadedCluster } from '../../config/parse.ts';
 import type { Emit } from '../../engine/events.ts';
 import { localUser } from '../../remote/local-user.ts';
 import { openCluster, type OpenCluster } from '../../verbs/open/cluster.ts';
-import { limitTo } from '../../verbs/open/limit.ts';
+import { knownHosts, limitTo } from '../../verbs/open/limit.ts';
 import { askPassphrase } from '../ask/backup-keys.ts';
 import { prompts } from '../ask/prompts.ts';
 import { refuseUnwritable, type GlobalOptions } from '../commands/options.ts';
@@ -49,7 +49,7 @@ export async function withSession(
   work: (session: CommandSession) => Promise<number>,
 ): Promise<number> {
   const loaded = given ?? (await loadCluster(options.file));
-  const limit = limitTo(loaded.cluster, options.limit);
+  const limit = limitTo(await knownHosts(loaded.cluster, { file: options.file, given: options.limit }), options.limit);
   if (options.events !== undefined && options.events !== '-') await refuseUnwritable(options.events, '--events');
   const log = openLogFile(io, { verb: looking ? `${verb} plan` : verb, now: new Date() });
   log.write({ code: 'opened', verb, cluster: loaded.cluster.name, file: resolve(options.file), version: ownVersion() } satisfies Opened);

@@ -1,21 +1,33 @@
 import { SlipwayError } from '../../base/errors.ts';
-import type { Cluster } from '../../config/cluster.ts';
+import type { Cluster, Host } from '../../config/cluster.ts';
 import { didYouMean } from '../../config/suggest.ts';
+import { stateDirectory } from '../../pki/state.ts';
+import { readNodeNames } from '../node-names.ts';
+
+/** Whom a word of the command line may mean. */
+export interface KnownHosts extends Pick<Cluster, 'hosts'> {
+  /** As Context.nodeNames: plans and hints call the hosts so. */
+  nodeNames?: Readonly<Record<string, string>>;
+}
+
+/** Looks into the state directory beside `file` only for words that the file does not have. Throws as readNodeNames. */
+export async function knownHosts(
+  { name, hosts }: Cluster,
+  { file, given }: { file: string; given: readonly string[] },
+): Promise<KnownHosts> {
+  const isPlain = split(given).every((word) => inFile(hosts, bare(word)) !== undefined);
+  return isPlain ? { hosts } : { hosts, nodeNames: await readNodeNames(stateDirectory(file, name)) };
+}
 
 /**
  * The hosts that --limit names, in the order of the file; with ! before them, all but these. Undefined without a limit. Throws HOST_UNKNOWN (usage)
  * for all names at once that are not there, LIMIT_EMPTY (usage) when no host is left.
  */
-export function limitTo(cluster: Pick<Cluster, 'hosts'>, given: readonly string[]): readonly string[] | undefined {
+export function limitTo(cluster: KnownHosts, given: readonly string[]): readonly string[] | undefined {
   if (given.length === 0) return undefined;
   const what = '--limit: ';
   const words = split(given);
-  const isExcluding = (word: string): boolean => word.startsWith('!');
-  const named = hostsNamed(
-    cluster,
-    words.map((word) => (isExcluding(word) ? word.slice(1).trim() : word)),
-    what,
-  );
+  const named = hostsNamed(cluster, words.map(bare), what);
   const [excluded, included] = [true, false].map((excluding) => named.filter((_, i) => isExcluding(words[i]!) === excluding));
   const names = cluster.hosts.map(({ name }) => name);
   const left = names.filter((name) => (included!.length === 0 || included!.includes(name)) && !excluded!.includes(name));
@@ -24,17 +36,22 @@ export function limitTo(cluster: Pick<Cluster, 'hosts'>, given: readonly string[
 }
 
 /** Hosts that a verb is told, in the order of the file. Throws HOST_UNKNOWN (usage). */
-export function hostsTold(cluster: Pick<Cluster, 'hosts'>, given: readonly string[]): string[] {
+export function hostsTold(cluster: KnownHosts, given: readonly string[]): string[] {
   const named = hostsNamed(cluster, split(given), '');
   return cluster.hosts.flatMap(({ name }) => (named.includes(name) ? [name] : []));
 }
 
 const split = (given: readonly string[]): string[] => given.flatMap((text) => text.split(',')).map((word) => word.trim());
+const isExcluding = (word: string): boolean => word.startsWith('!');
+const bare = (word: string): string => (isExcluding(word) ? word.slice(1).trim() : word);
+const inFile = (hosts: readonly Host[], word: string): Host | undefined =>
+  hosts.find(({ name, address }) => name === word || address === word);
 
-/** For each word, the host as the cluster file calls it: by name, or by address where it gives no name. `what` begins the error. */
-function hostsNamed({ hosts }: Pick<Cluster, 'hosts'>, words: readonly string[], what: string): string[] {
+/** For each word, the host as the cluster file calls it: by name, or by address where it gives no name. What the file says goes before what was noted. `what` begins the error. */
+function hostsNamed({ hosts, nodeNames = {} }: KnownHosts, words: readonly string[], what: string): string[] {
   const names = hosts.map(({ name }) => name);
-  const found = words.map((word) => hosts.find(({ name, address }) => name === word || address === word)?.name);
+  const noted = (word: string): Host | undefined => hosts.find(({ named, address }) => !named && nodeNames[address] === word);
+  const found = words.map((word) => (inFile(hosts, word) ?? noted(word))?.name);
   const unknown = words.filter((_, i) => found[i] === undefined);
   if (unknown.length === 0) return found as string[];
   const guesses = unknown.flatMap((word) => didYouMean(word, names) ?? []);

@@ -1,8 +1,8 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { limitTo } from '../../../src/verbs/open/limit.ts';
+import { knownHosts, limitTo } from '../../../src/verbs/open/limit.ts';
 import { main } from '../../../src/cli/main.ts';
 import { runPreflight } from '../../../src/verbs/guards/preflight.ts';
 import type { EngineEvent } from '../../../src/engine/events.ts';
@@ -25,6 +25,23 @@ describe('--limit', () => {
     expect(limit('!w-1', '! 10.0.0.11')).toEqual(['w-2']);
     expect(limit('w-1,w-2,!w-1')).toEqual(['w-2']);
     expect(() => limit('w-1,!w-1')).toThrow(expect.objectContaining({ message: '--limit: no host is left', code: 'LIMIT_EMPTY' }));
+  });
+
+  test('takes the name that a host without one in the file is known by, unless the file gives it to another', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'slipway-limit-'));
+    const named = clusterOf();
+    const [first, second, third] = named.hosts;
+    const nameless = [second!, third!].map((host) => ({ ...host, name: host.address, named: false }));
+    const state = join(directory, `${named.name}.state`);
+    await mkdir(state);
+    await writeFile(join(state, 'names.json'), JSON.stringify({ [second!.address]: 'w-1', [third!.address]: 'cp-1' }));
+    const file = join(directory, 'cluster.yaml');
+    const limited = async (...given: string[]) =>
+      limitTo(await knownHosts({ ...named, hosts: [...nameless, first!] }, { file, given }), given);
+    expect(await limited('w-1')).toEqual([second!.address]);
+    expect(await limited('cp-1,w-1')).toEqual([second!.address, 'cp-1']);
+    expect(await limited('!w-1')).toEqual([third!.address, 'cp-1']);
+    await rm(directory, { recursive: true });
   });
 
   test.each([
