@@ -12,9 +12,8 @@ import { isLoaded } from './rollout/turn.ts';
 import { untilDone } from './steps/manifests.ts';
 import { dataSize, secondsForData, hasData, knownMembers, peerUrl } from '../view/members.ts';
 
+/** The host whose etcd is left is the one of the limit. */
 export interface RestoreFrom {
-  /** The host whose etcd is left. */
-  member: string;
   /** Members that cannot be reached will never come back. */
   othersAreGone: boolean;
 }
@@ -100,11 +99,12 @@ export const LOG_BYTES = 256 * 2 ** 20;
  * (refused) while another host with data of etcd is there: the two would go on with histories of their own; RESTORE_UNREACHABLE (refused) while others
  * may be there and nobody has said that they are gone; RESTORE_NO_SPACE (refused).
  */
-export function refuseRestore(context: Context, { member, othersAreGone }: RestoreFrom): void {
+export function refuseRestore(context: Context, { othersAreGone }: RestoreFrom): void {
+  const host = plannedHosts(context)[0]!;
+  const member = host.name;
   const refuse = (code: string, message: string, hint: string): never => {
     throw new SlipwayError(message, { code, category: 'refused', where: { host: member }, hint });
   };
-  const host = context.cluster.hosts.find(({ name }) => name === member)!;
   if (!isEtcdMember(host) || !hasData(context, host))
     refuse('RESTORE_NO_DATA', `${member} has no data of etcd`, 'name the host whose etcd is to be kept');
   const members = knownMembers(context)?.members;

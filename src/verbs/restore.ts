@@ -19,10 +19,11 @@ import type { RestoreFrom } from '../phases/restore.ts';
 import { accepted, ENCRYPTED_BY, encryptionKeyName } from '../pki/rotation.ts';
 import { bringBackState } from '../pki/state-files.ts';
 import { stateDirectory } from '../pki/state.ts';
-import { RESTORED_FROM } from '../view/members.ts';
+import { knownMembers, RESTORED_FROM } from '../view/members.ts';
 import { snapshotOf, versionsRunning } from '../view/upgrades.ts';
 import { apply } from './apply.ts';
 import { FIXED_CHECK, refuseOtherFields } from './fixed-in-backup.ts';
+import { WITHOUT_ETCD } from './guards/changes.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { lockPathOf } from './open/store.ts';
 import { applying } from './planning.ts';
@@ -125,7 +126,10 @@ export async function snapshotBeforeUpgrade(open: OpenCluster): Promise<Snapshot
     throw new SlipwayError(`no host has what etcd had before an upgrade from ${version}`, {
       code: 'RESTORE_NO_SNAPSHOT',
       category: 'refused',
-      hint: 'slipway upgrade --rollback first takes the cluster back to the version that it had then; slipway restore FILE takes a backup',
+      hint:
+        knownMembers(context) === undefined
+          ? `slipway restore FILE takes a backup; for one of another version, ${WITHOUT_ETCD}`
+          : 'slipway upgrade --rollback first takes the cluster back to the version that it had then; slipway restore FILE takes a backup',
     });
   const runner = await open.runner(found.host);
   const { stdout } = await runner.run(sh`stat -c %s ${found.path} && date -u -r ${found.path} +%FT%TZ && sha256sum <${found.path}`, {
@@ -225,7 +229,8 @@ export async function discard(open: OpenCluster, { confirm }: { confirm: Confirm
   return runPipeline({
     ...working(open),
     playbook: discardPlaybook,
-    gather: () => open.gather(),
+    // It takes no keys, and makes room for a restore that has brought older ones back already.
+    gather: () => open.gather({ strangers: { restoring: true } }),
     confirm: (plan, { context }) => confirm({ plan, context, diffs: {} }),
   });
 }

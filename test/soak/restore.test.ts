@@ -36,8 +36,10 @@ describe('a cluster that lost two of three control planes for good', () => {
     expect([unconfirmed.exitCode, unconfirmed.stderr]).toEqual([3, expect.stringContaining(`--confirm ${lab.name}`)]);
     const unreachable = await lab.slipway('restore', '--from-member', 'cp-2', '--confirm', lab.name);
     expect([unreachable.exitCode, unreachable.stderr]).toEqual([5, expect.stringContaining('cp-1 and cp-3 cannot be reached from here')]);
-    const { stderr } = await lab.ok('restore', '--from-member', 'cp-2', '--others-are-gone', '--confirm', lab.name);
+    const address = /name: cp-2, +address: ([\d.]+)/.exec(text)![1]!;
+    const { stderr } = await lab.ok('restore', '--from-member', address, '--others-are-gone', '--confirm', lab.name);
     expect(stderr).toContain('slipway remove cp-1 --dead\n  slipway remove cp-3 --dead\n');
+    expect(stderr).not.toContain('remove cp-2');
     await lab.ok('remove', 'cp-1', '--dead', '--yes');
     await lab.ok('remove', 'cp-3', '--dead', '--yes');
     await lab.ok('verify');

@@ -87,17 +87,23 @@ export const asItWas = ({ name, addons }: Cluster, { taken }: Pick<Snapshot, 'ta
   `Data that etcd had there before are kept, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
 ];
 
-async function fromMember(from: { member: string; othersAreGone: boolean }, call: Call): Promise<number> {
-  const { member } = from;
+async function fromMember({ member: given, ...from }: { member: string; othersAreGone: boolean }, call: Call): Promise<number> {
   const { options, io, name } = call;
-  return withSession('restore', { options: { ...options, limit: [member] }, io }, async (session) => {
+  return withSession('restore', { options: { ...options, limit: [given] }, io }, async (session) => {
+    const [member, ...more] = session.limit!;
+    if (more.length > 0)
+      throw new SlipwayError(`--from-member takes one host, and ${given} are ${more.length + 1}`, {
+        code: 'OPTION_INVALID',
+        category: 'usage',
+        hint: 'name the one whose etcd is to be kept',
+      });
     refuseWrongName(session.cluster.name, name);
-    const warning = `What ${member} had not yet heard of when the others were lost is gone, and the others can never come back with their data.`;
+    const warning = `What ${given} had not yet heard of when the others were lost is gone, and the others can never come back with their data.`;
     const finish = await restoreFrom(session, { ...from, confirm: confirming(session, call, warning) });
     const lost = session.cluster.hosts.filter((host) => isEtcdMember(host) && host.name !== member);
     return ending(session, { finish, options, io }, (took) =>
       done(took, [
-        `${member} is etcd’s only member, and the API answers. Next, one after the other:`,
+        `${given} is etcd’s only member, and the API answers. Next, one after the other:`,
         ...lost.map((host) => `  slipway remove ${host.name} --dead`),
         '  slipway verify',
         'Keep the lost ones from starting again as they are: together they could go on as a second cluster, with the old data.',

@@ -3,7 +3,7 @@ import { componentVersions } from '../../artifacts/catalogue.ts';
 import type { Store } from '../../artifacts/store.ts';
 import type { Architecture, LockedArtefact } from '../../artifacts/types.ts';
 import type { Shell } from '../../base/quote.ts';
-import { gatherErrors, isSlipwayError, SlipwayError } from '../../base/errors.ts';
+import { gatherErrors, isSlipwayError, reworded, SlipwayError } from '../../base/errors.ts';
 import { BACKUP_PROBE } from '../../components/backup.ts';
 import { CERTIFICATES_PROBE } from '../../components/certificates.ts';
 import { ETCD_USER } from '../../components/etcd.ts';
@@ -80,7 +80,10 @@ const PEERS = 3;
 export async function gather(options: GatherOptions): Promise<Gathered<Context>> {
   const { cluster, limit, store, state, render, now, emit } = options;
   const read = async (host: Host): Promise<readonly [string, Reading]> => {
-    const reading = await readHost(host, options);
+    const reading = await readHost(host, options).catch((error: unknown) => {
+      const isAskedForOthers = options.without === 'skipping' || limit?.includes(host.name) === false;
+      throw isAskedForOthers && isIndispensable(cluster, host) ? orWrittenDown(error) : error;
+    });
     emit({ code: 'host.gathered', host: host.name });
     return [host.name, reading];
   };
@@ -187,6 +190,13 @@ export function hostsToRead({ hosts, ...cluster }: Cluster, limit: readonly stri
 export function isIndispensable(cluster: Omit<Cluster, 'hosts'>, host: Host): boolean {
   const known = host.named && normalise({ ...cluster, hosts: [host] }, {}).cluster.hosts[0]!.privateAddress !== undefined;
   return isServer(host) && !known;
+}
+
+/** Of an indispensable host that may be gone for ever. */
+function orWrittenDown(error: unknown): unknown {
+  if (!isSlipwayError(error) || error.category !== 'unreachable') return error;
+  const without = 'To do without it, write its name and privateAddress to its line of the cluster file.';
+  return reworded(error, { hint: error.hint === undefined ? without : `${error.hint} ${without}` });
 }
 
 const works = ({ state }: Reading): boolean => nodesFrom(state) !== undefined;

@@ -65,7 +65,7 @@ function versionChanges(context: Context): SlipwayError[] {
       code: 'VERSION_FIXED',
       category: 'refused',
       where: hosts.length === 1 ? { host: hosts[0]! } : {},
-      hint: wayOut({ version, wanted, mixed }),
+      hint: context.restoring && knownMembers(context) === undefined ? WITHOUT_ETCD : wayOut({ version, wanted, mixed }),
     });
   });
 }
@@ -92,6 +92,10 @@ function kubeletChanges(context: Context): SlipwayError[] {
 
 /** What to do instead of an apply that would be refused for its version; undefined: it would not. */
 export const versionHint = (context: Context): string | undefined => versionChanges(context)[0]?.hint;
+
+/** For a restore on hosts of another version: an upgrade needs etcd, and so does its way back. */
+export const WITHOUT_ETCD =
+  'while etcd does not answer, no upgrade can go on or back: if it cannot be mended, slipway reset gives the hosts back and deletes its data; then restore the backup';
 
 function wayOut({ version, wanted, mixed }: { version: string; wanted: string; mixed: boolean }): string {
   if (semver.gt(wanted, version))

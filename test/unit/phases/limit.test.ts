@@ -108,13 +108,12 @@ describe('gathering with a limit', () => {
   });
 
   /** Reads hosts that all look alike, but for those that fail. */
-  function asking(limit: readonly string[] | undefined, failing: Readonly<Record<string, Error>>, without?: GatherOptions['without']) {
+  function asking(limit: readonly string[] | undefined, failing: Readonly<Record<string, Error>>, more: Partial<GatherOptions> = {}) {
     const asked: string[] = [];
     const events: EngineEvent[] = [];
     const options: GatherOptions = {
       cluster: clusterOf(),
       limit,
-      without,
       runner: async ({ name }) => {
         asked.push(name);
         if (failing[name]) throw failing[name];
@@ -128,6 +127,7 @@ describe('gathering with a limit', () => {
       render: () => '',
       now: 0,
       emit: (event) => void events.push(event),
+      ...more,
     };
     return { asked, events, result: gather(options) };
   }
@@ -153,13 +153,22 @@ describe('gathering with a limit', () => {
     ]);
   });
 
+  test('fails for one whose name the others need, and says how to do without it', async () => {
+    const named = clusterOf();
+    const cluster = { ...named, hosts: named.hosts.map((host) => ({ ...host, named: host.name !== 'cp-1' })) };
+    const hint = 'Is it up? To do without it, write its name and privateAddress to its line of the cluster file.';
+    await expect(asking(['w-1'], down('cp-1'), { cluster }).result).rejects.toMatchObject({ hint });
+    await expect(asking(undefined, down('cp-1'), { cluster, without: 'skipping' }).result).rejects.toMatchObject({ hint });
+    await expect(asking(undefined, down('cp-1'), { cluster }).result).rejects.toMatchObject({ hint: 'Is it up?' });
+  });
+
   test('fails for a host that it is limited to', async () => {
     await expect(asking(['w-1', 'w-2'], down('w-2')).result).rejects.toMatchObject({ code: 'REMOTE_UNREACHABLE', where: { host: 'w-2' } });
     await expect(asking(undefined, down('w-2')).result).rejects.toMatchObject({ code: 'REMOTE_UNREACHABLE', where: { host: 'w-2' } });
   });
 
   test('goes on without any host that cannot be read where that is enough, and tells of it', async () => {
-    const { events, result } = asking(undefined, { ...down('cp-1'), ...refusing('w-2') }, 'telling');
+    const { events, result } = asking(undefined, { ...down('cp-1'), ...refusing('w-2') }, { without: 'telling' });
     const { context } = await result;
     expect([Object.keys(context.facts), context.limit]).toEqual([['w-1'], ['w-1']]);
     expect(context.unread?.map(({ host, error }) => [host.name, error.code])).toEqual([
@@ -170,17 +179,19 @@ describe('gathering with a limit', () => {
   });
 
   test('skips hosts that do not answer, as if the limit were without them, and no others', async () => {
-    const { context } = await asking(undefined, down('w-2'), 'skipping').result;
+    const { context } = await asking(undefined, down('w-2'), { without: 'skipping' }).result;
     expect([context.limit, context.unread, context.skipped?.map(({ host }) => host.name)]).toEqual([['cp-1', 'w-1'], undefined, ['w-2']]);
     const both = { ...down('w-1'), ...down('w-2') };
-    expect((await asking(['cp-1', 'w-1'], both, 'skipping').result).context.limit).toEqual(['cp-1']);
-    await expect(asking(undefined, refusing('w-2'), 'skipping').result).rejects.toMatchObject({ code: 'KEY_PASSPHRASE_MISSING' });
-    const all = await asking(undefined, {}, 'skipping').result;
+    expect((await asking(['cp-1', 'w-1'], both, { without: 'skipping' }).result).context.limit).toEqual(['cp-1']);
+    await expect(asking(undefined, refusing('w-2'), { without: 'skipping' }).result).rejects.toMatchObject({
+      code: 'KEY_PASSPHRASE_MISSING',
+    });
+    const all = await asking(undefined, {}, { without: 'skipping' }).result;
     expect([all.context.limit, all.context.skipped]).toEqual([undefined, undefined]);
   });
 
   test('ends even then where none can be read, with the reasons', async () => {
-    const { result } = asking(undefined, { ...down('cp-1'), ...down('w-1'), ...refusing('w-2') }, 'telling');
+    const { result } = asking(undefined, { ...down('cp-1'), ...down('w-1'), ...refusing('w-2') }, { without: 'telling' });
     await expect(result).rejects.toMatchObject({ code: 'REMOTE_UNREACHABLE', category: 'unreachable', errors: { length: 3 } });
   });
 
@@ -189,6 +200,6 @@ describe('gathering with a limit', () => {
     ['a mistake of ours', new TypeError('x')],
   ])('does not take %s for a host that is down', async (_, error) => {
     await expect(asking(['w-1'], { 'cp-1': error }).result).rejects.toBe(error);
-    await expect(asking(undefined, { 'cp-1': error }, 'telling').result).rejects.toBe(error);
+    await expect(asking(undefined, { 'cp-1': error }, { without: 'telling' }).result).rejects.toBe(error);
   });
 });

@@ -9,7 +9,7 @@ import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { refuseRestore } from '../../../src/phases/restore.ts';
 import { contextOf } from './context.ts';
 
-const playbook = restore({ member: 'cp-1', othersAreGone: true }, Date.UTC(2026, 11, 1));
+const playbook = restore({ othersAreGone: true }, Date.UTC(2026, 11, 1));
 const DATA = 'data\nsize 1000000';
 
 /** All three hosts are control planes with etcd; what each prints of its members, or that it cannot be read. */
@@ -33,7 +33,7 @@ const member = (name: string, address: string): string =>
 
 function refusal(context: Context, othersAreGone = false): string | undefined {
   try {
-    refuseRestore(context, { member: 'cp-1', othersAreGone });
+    refuseRestore(context, { othersAreGone });
     return undefined;
   } catch (error) {
     return isSlipwayError(error) ? `${error.code} ${error.message}` : String(error);

@@ -148,7 +148,7 @@ export function everyScript(payload: string): [string, string][] {
     ...scriptsOf(one, remove({ ...removal, dead: true })),
     ...scriptsOf(withNames(hostile(payload)), remove(removal)),
     ...scriptsOf(one, reset),
-    ...scriptsOf(one, restore({ member: one.cluster.hosts[0]!.name, othersAreGone: true }, 0)),
+    ...scriptsOf(one, restore({ othersAreGone: true }, 0)),
     ...scriptsOf(hostile(payload), restoreFromBackup({ sha256: 'a'.repeat(64), size: 1, run: payload, at: 0 })),
     ...verifyScripts(hostile(payload), payload),
     // No node that the API has is called so.

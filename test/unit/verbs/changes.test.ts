@@ -70,6 +70,11 @@ describe('what a running cluster cannot change', () => {
     ]);
   });
 
+  test('a restore on hosts of another version is not sent to an upgrade that needs etcd', () => {
+    const context = { ...contextOf('  kubernetes: { version: 1.36.3 }'), restoring: true };
+    expect(refusals(running(context))).toEqual([expect.stringMatching(/^VERSION_FIXED .* -> while etcd does not answer, .*slipway reset/)]);
+  });
+
   test('a node that lags behind the API servers may catch up while none of them answers; without them the nodes are the cluster', () => {
     const lagging = (text: string, host: string): string => (host === 'w-1' ? text.replace(VERSION, '1.35.4') : text);
     expect(refusals(running(contextOf(), lagging))).toEqual([]);
