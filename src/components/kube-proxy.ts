@@ -6,6 +6,7 @@ import { BIN, isNode, nodeAddress, nodeApiServer, UNITS } from './topology.ts';
 
 /** Where kube-bench looks for it. */
 export const PROXY_KUBECONFIG = '/etc/kubernetes/proxy.conf';
+export const PROXY_METRICS_PORT = 10249;
 /** Has the addresses of all Services in the mode ipvs. */
 export const IPVS_LINK = 'kube-ipvs0';
 
@@ -49,6 +50,8 @@ export const kubeProxy: Component = {
     sysctls: [
       ...['max', 'tcp_timeout_established', 'tcp_timeout_close_wait'].map((name) => `net.netfilter.nf_conntrack_${name}`),
       ...['conntrack', 'conn_reuse_mode', 'expire_nodest_conn', 'expire_quiescent_template'].map((name) => `net.ipv4.vs.${name}`),
+      // With flags of the user's: ipvs-strict-arp, iptables-localhost-nodeports.
+      ...['arp_ignore', 'arp_announce', 'route_localnet'].map((name) => `net.ipv4.conf.all.${name}`),
     ],
   },
   declare({ cluster, host, facts }) {
@@ -73,7 +76,7 @@ export const kubeProxy: Component = {
           { name: 'bind-address', value: nodeAddress(host) },
           { name: 'cluster-cidr', value: cluster.network.podCidr },
           { name: 'detect-local-mode', value: 'ClusterCIDR' },
-          { name: 'metrics-bind-address', value: '127.0.0.1:10249' },
+          { name: 'metrics-bind-address', value: `127.0.0.1:${PROXY_METRICS_PORT}` },
           { name: 'healthz-bind-address', value: '127.0.0.1:10256' },
           // It would need route_localnet, with which neighbours reach what listens on this host's loopback alone.
           { name: 'iptables-localhost-nodeports', value: 'false' },
@@ -81,7 +84,7 @@ export const kubeProxy: Component = {
         ],
       },
       ports: [
-        { port: 10249, protocol: 'tcp', from: 'local', purpose: 'kube-proxy metrics' },
+        { port: PROXY_METRICS_PORT, protocol: 'tcp', from: 'local', purpose: 'kube-proxy metrics' },
         { port: 10256, protocol: 'tcp', from: 'local', purpose: 'kube-proxy health' },
       ],
       health: { scheme: 'http', port: 10256, path: '/healthz' },

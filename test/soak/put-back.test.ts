@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { killedAt, whenDone } from '../helpers/apply.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
-import type { TestLab } from '../helpers/lab.ts';
+import { testLab, type TestLab } from '../helpers/lab.ts';
 
 /** The kubelet's unit as it is, and since when it runs. */
 const KUBELET = 'sha256sum /etc/systemd/system/kubelet.service; systemctl show -P ActiveEnterTimestampMonotonic kubelet';
@@ -46,5 +46,62 @@ describe('a setting with which all units come up, and the API never hears of the
   test('leaves nothing behind: with the old file there is nothing to do', async () => {
     await writeFile(file, text);
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
+  });
+});
+
+/** Applies the cluster file with these settings of components, which fails, and takes them out of it again. Returns what was said. */
+async function failedWith(lab: TestLab, components: string): Promise<string> {
+  const file = join(lab.directory, 'cluster.yaml');
+  const text = await readFile(file, 'utf8');
+  await appendFile(file, `  components: { ${components} }\n  rollout: { timeoutSeconds: 60 }\n`);
+  const { exitCode, stderr } = await lab.slipway('apply', '--yes');
+  await writeFile(file, text);
+  expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/could not wait .*; what ran before was put back, and serves again/)]);
+  return stderr;
+}
+
+const SIGNER = 'cluster-signing-kube-apiserver-client';
+/** It reads these files once it leads. */
+const NO_SIGNER = `kube-controller-manager: { args: { ${SIGNER}-cert-file: /no/such.crt, ${SIGNER}-key-file: /no/such.key } }`;
+
+describe('a setting with which a daemon calls itself healthy, and does no work', () => {
+  let lab: TestLab;
+  beforeAll(async () => {
+    lab = await installedLab('pair');
+  });
+  afterAll(() => lab.down());
+
+  test('is put back where kube-proxy cannot write its rules', async () => {
+    const before = await lab.on('w-1', 'systemctl show -P MainPID kube-proxy');
+    const said = await failedWith(
+      lab,
+      'kube-proxy: { args: { detect-local-mode: BridgeInterface, pod-bridge-interface: longer-than-any-link } }',
+    );
+    expect(said).toContain('kube-proxy.service runs, and has not written the rules of Services since it was started');
+    expect(await lab.on('w-1', 'systemctl show -P MainPID kube-proxy')).toBe(before);
+  });
+
+  test('is put back where the only controller manager cannot lead', async () => {
+    expect(await failedWith(lab, NO_SIGNER)).toMatch(/\|.*\/no\/such\.crt/);
+    expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
+    expect(await lab.kubectl('-n kube-system get replicasets -o name')).not.toContain('slipway-gate');
+  });
+});
+
+describe('three controller managers, and a setting with which none can lead', () => {
+  let lab: TestLab;
+  beforeAll(async () => {
+    lab = await testLab('soak-put-back', { hosts: 3, controlPlanes: 3 });
+    await lab.ok('apply', '--yes');
+  });
+  afterAll(() => lab.down());
+
+  test('one of them is left that can, and the former file mends the others', async () => {
+    await failedWith(lab, NO_SIGNER);
+    await lab.kubectl('create namespace after');
+    await lab.kubectl('-n after wait --for=create serviceaccount/default --timeout=120s');
+    await lab.ok('apply', '--yes');
+    const units = await lab.everywhere('cat /etc/systemd/system/kube-controller-manager.service');
+    expect(Object.values(units).join()).not.toContain('/no/such');
   });
 });

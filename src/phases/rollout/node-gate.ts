@@ -5,6 +5,7 @@ import { quote, sh, type Shell } from '../../base/quote.ts';
 import { cgroupDriver, containerd, containerdPlace } from '../../components/containerd.ts';
 import { declarations } from '../../components/declare.ts';
 import { flanneld, NETWORK } from '../../components/flanneld.ts';
+import { kubeProxy, PROXY_METRICS_PORT } from '../../components/kube-proxy.ts';
 import { KUBELET_IDENTITY, KUBELET_KUBECONFIG } from '../../components/kubelet.ts';
 import { BIN, isControlPlane, leasesInEtcd } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
@@ -43,12 +44,12 @@ export function nodeGate(context: Context, host: Host): Pick<Desired, 'summary' 
   );
   const ask = asking(context, host);
   const asBefore = `${scriptOf('phases/started')}\n${scriptOf('phases/node-as-before', { BEFORE })}`;
-  const trial = podTrial(context, host);
+  const trials = [podTrial, rulesTrial].flatMap((trial) => trial(context, host) ?? []);
   return {
     summary: 'wait until its units are up, and the API finds the node and its pods as ready as before',
     action: {
       kind: 'wait',
-      before: [ask, NOTE, ...trial.before].join('\n'),
+      before: [ask, NOTE, ...trials.map(({ before }) => before)].join('\n'),
       condition: [
         ...(leasesInEtcd(context.cluster) ? [STAYS_IN_ETCD] : []),
         HTTP_GET,
@@ -56,7 +57,7 @@ export function nodeGate(context: Context, host: Host): Pick<Desired, 'summary' 
         ...answers,
         ask,
         asBefore,
-        ...trial.condition,
+        ...trials.map(({ condition }) => condition),
       ].join('\n'),
       timeoutSeconds: context.cluster.rollout.timeoutSeconds,
       units,
@@ -70,12 +71,25 @@ export function nodeGate(context: Context, host: Host): Pick<Desired, 'summary' 
 /** Is read where the gate fails, in a turn that has replaced the settings of the pod network: flanneld takes them from etcd, whatever its file says. */
 const STAYS_IN_ETCD = sh`[ ! -e ${`${KEPT}/files${NETWORK}`} ] || echo ${'the new settings of the pod network stay in etcd, and flanneld goes on with them: to go back, apply the former ones, then systemctl restart flanneld here'}`;
 
-/** What was ready before the change, as lines of `s_seen`, and `well runtime` where a pod could be started. */
+/** What was ready before the change, as lines of `s_seen`, and a line of each trial that succeeded. */
 const BEFORE = `${KEPT}/ready`;
 
-/** Where the turn changes what pods are started with: a node that could start one before can do so after it. Lines of shell, for `before` and the condition. */
-function podTrial(context: Context, host: Host): { before: Shell[]; condition: Shell[] } {
-  if (!restartedInTurn(context, host).some((component) => [containerd, flanneld].includes(component))) return { before: [], condition: [] };
+/** Of something that a node which could do it before its turn can do after it. */
+interface Trial {
+  before: Shell;
+  condition: Shell;
+}
+
+/** Where the turn restarts kube-proxy: it writes its rules. */
+function rulesTrial(context: Context, host: Host): Trial | undefined {
+  if (!restartedInTurn(context, host).includes(kubeProxy)) return undefined;
+  const trying = scriptOf('phases/writes-rules', { PORT: PROXY_METRICS_PORT, BEFORE });
+  return { before: `${HTTP_GET}\n${trying}\ns_note_rules`, condition: `${trying}\ns_rules_as_before` };
+}
+
+/** Where the turn changes what pods are started with: it starts one. */
+function podTrial(context: Context, host: Host): Trial | undefined {
+  if (!restartedInTurn(context, host).some((component) => [containerd, flanneld].includes(component))) return undefined;
   const facts = context.facts[host.name]!;
   const trying = scriptOf('phases/starts-pod', {
     CRICTL: `${BIN}/crictl`,
@@ -84,7 +98,7 @@ function podTrial(context: Context, host: Host): { before: Shell[]; condition: S
     BEFORE,
     CGROUP: cgroupDriver(facts) === 'systemd' ? '/kubepods.slice' : '/kubepods',
   });
-  return { before: [trying, 's_note_runtime'], condition: [trying, 's_runtime_as_before'] };
+  return { before: `${trying}\ns_note_runtime`, condition: `${trying}\ns_runtime_as_before` };
 }
 
 /** `well` or `ill`, and what. */

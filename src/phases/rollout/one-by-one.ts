@@ -7,6 +7,7 @@ import { declarations, versionsOn } from '../../components/declare.ts';
 import { etcd, etcdctlOfMember, hasDataOf, LOCAL_ETCDCTL } from '../../components/etcd.ts';
 import { serverComponents as components } from '../../components/index.ts';
 import { kubeApiserver } from '../../components/kube-apiserver.ts';
+import { kubeControllerManager } from '../../components/kube-controller-manager.ts';
 import { node } from '../../components/node.ts';
 import {
   controlPlanes,
@@ -192,6 +193,7 @@ function gate(context: Context, host: Host, component: Component): Desired {
     action: {
       kind: 'wait',
       ...(isControlPlane(host) && carriesApi(component) ? { before: `${CLUSTER} >${KNOWN}` } : {}),
+      ...(component === kubeControllerManager ? { before: `${controllersWork()}\ns_note_controllers` } : {}),
       ...(convertsData(context, host, component) ? { irreversible: hasDataOf(versionsOn(context, host).etcd) } : {}),
       ...(component === etcd ? holdsQuorum(context, host) : {}),
       condition: healthOf(context, host, component),
@@ -263,5 +265,9 @@ ${isControlPlane(host) && serves(context, host, unitOf(kubeApiserver)) ? apiServ
   }
   const { port, path } = declarations(context, host).find((declared) => declared.component === component)!.declaration.health!;
   return `${unit}
-${KUBECTL} --server=https://127.0.0.1:${port} --insecure-skip-tls-verify get --raw ${quote(path)} --request-timeout=5s`;
+${KUBECTL} --server=https://127.0.0.1:${port} --insecure-skip-tls-verify get --raw ${quote(path)} --request-timeout=5s
+${component === kubeControllerManager ? `${controllersWork()}\ns_controllers_as_before` : ''}`;
 }
+
+/** Whoever leads: so the last controller manager that can is never given up for one that cannot. */
+const controllersWork = (): Shell => scriptOf('phases/controllers-work', { KUBECTL, WORKED: `${KEPT}/controllers` });
