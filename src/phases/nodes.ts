@@ -14,6 +14,7 @@ import { wantedDigest } from '../engine/plan.ts';
 import { stepId, waiting, type Desired, type ScriptAction } from '../engine/step.ts';
 import { hasSettings, keysOf, linesOf, NODES_PROBE, nodesFrom, NODES_RECORD, registeredNodes, type NodeSettings } from '../view/nodes.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
+import { nodeOf } from './context/known-nodes.ts';
 import { RESTART_OWN, untilDone } from './steps/manifests.ts';
 import { isLoaded } from './rollout/turn.ts';
 import { apiStep, readmitStep, readyStep, registerStep, reloadStep, unitStep } from './steps/step-ids.ts';
@@ -116,8 +117,7 @@ const servicesAnew = (context: Context, observer: Host, registers: readonly Desi
 /** Nodes of the cluster file on which flanneld said that it runs another backend than the file has. */
 export const nodesOfOtherBackends = oncePerContext((context): string[] => {
   const { backend } = context.cluster.network.flannel;
-  const nodes = registeredNodes(context);
-  return context.cluster.hosts.flatMap(({ name }) => ((nodes?.get(name)?.backend ?? backend) === backend ? [] : [name]));
+  return context.cluster.hosts.flatMap((host) => ((nodeOf(context, host)?.backend ?? backend) === backend ? [] : [host.name]));
 });
 
 /**

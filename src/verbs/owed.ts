@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import type { Host } from '../config/cluster.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
 import { changeNotes, readNotes, type Notes } from './notes.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -15,6 +16,9 @@ const OWED: Notes<Debt> = { file: 'owed.json', schema: debts, says: 'which hosts
 
 /** What hosts are owed by runs that went on without them. Throws as readNotes. */
 export const readDebts = (directory: string): Promise<Debts> => readNotes(directory, OWED);
+
+/** Of a host of the cluster file, which may have got its name there since. */
+export const debtOf = (debts: Debts, { name, address }: Host): Debt | undefined => debts[name] ?? debts[address];
 
 /** What of an open cluster says who owes what. */
 interface Creditor {
@@ -38,7 +42,10 @@ export async function noteDebts(
   const since = new Date(context.now).toISOString();
   const added = (context.skipped ?? []).map(({ host, error }) => [nameInFile(host), { since, verb, reason: error.message }] as const);
   await changeNotes(directory, OWED, (before) => {
-    const kept = Object.entries(before).filter(([name]) => !settled.includes(name) && cluster.hosts.some((host) => host.name === name));
+    const kept = cluster.hosts.flatMap((host) => {
+      const owed = debtOf(before, host);
+      return owed === undefined || settled.includes(host.name) ? [] : [[host.name, owed] as const];
+    });
     return { ...Object.fromEntries(added), ...Object.fromEntries(kept) };
   });
 }

@@ -20,7 +20,7 @@ import { identityProblem } from './guards/identity.ts';
 import { waysFrom, type Ways } from './guards/versions.ts';
 import { warnOfStrays } from './guards/strays.ts';
 import type { OpenCluster, Whom } from './open/cluster.ts';
-import { readDebts, type Debt } from './owed.ts';
+import { debtOf, readDebts, type Debt } from './owed.ts';
 import { planning } from './planning.ts';
 import { lookAt } from './verify.ts';
 
@@ -101,7 +101,7 @@ export async function status(open: OpenCluster, { drift }: { drift: boolean }): 
   const debts = await readDebts(open.state.directory);
   const read = everythingOf(
     gathered,
-    open.cluster.hosts.map(({ name }) => debts[name]),
+    open.cluster.hosts.map((host) => debtOf(debts, host)),
   );
   const answers = isInstalled(read) ? await lookAt(open, { context: gathered.context, problem }) : [];
   open.stop.throwIfAborted();

@@ -9,6 +9,7 @@ import { mtu } from '../checks/preflight/mtu.ts';
 import { nodeNetwork } from '../checks/preflight/node-network.ts';
 import { pathMtu } from '../checks/preflight/path-mtu.ts';
 import { reachability } from '../checks/preflight/reachability.ts';
+import { asFarAsKnown } from '../components/declare.ts';
 import type { Cluster } from '../config/cluster.ts';
 import type { Facts } from '../facts/facts.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -21,7 +22,7 @@ export async function verifyNetwork(open: OpenCluster): Promise<NetworkReport> {
   const { cluster, facts, versions, now, unread = [] } = await readAll(open);
   const { emit, runner, stop, skipCheck } = open;
   emit({ code: 'stage', stage: 'verify', detail: 'trying the network between the hosts' });
-  const known = { cluster, facts, versions };
+  const known = asFarAsKnown({ cluster, facts, versions });
   const measured = await measureNetwork(networkNeeds(known), { cluster, facts, runner, stop });
   stop.throwIfAborted();
   const findings = preflight(

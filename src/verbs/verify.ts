@@ -10,7 +10,7 @@ import { registeredNodes } from '../view/nodes.ts';
 import { runningOn } from '../view/running.ts';
 import { versionHint } from './guards/changes.ts';
 import { identityProblem } from './guards/identity.ts';
-import { knownName } from './guards/known-nodes.ts';
+import { knownName } from '../phases/context/known-nodes.ts';
 import type { OpenCluster } from './open/cluster.ts';
 
 /** Seconds for a cluster that is said to run. */

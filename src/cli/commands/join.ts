@@ -24,7 +24,7 @@ export const join: Handler = async ({ args, options: given }, io) => {
   const names = hostsTold(await knownHosts(loaded.cluster, { file, given: told }), told);
   if (names.length === 0)
     throw usage('which hosts?', 'slipway join w-7 w-8, or slipway join --address ADDRESS for one that is not in the cluster file');
-  const options = { ...shared, limit: names };
+  const options = { ...shared, limit: told };
   return withSession('join', { options, io, loaded }, async (session) => {
     const finish = await joinHosts(session, { ...options, edit, confirm: confirmPlan(session, { options, io }) });
     return ending(session, { finish, options, io }, (took) =>

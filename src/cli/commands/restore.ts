@@ -3,7 +3,8 @@ import { wantsPassphrase } from '../../backup/encryption.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { DATA } from '../../components/etcd.ts';
 import { isEtcdMember } from '../../components/topology.ts';
-import type { Cluster } from '../../config/cluster.ts';
+import type { Cluster, Host } from '../../config/cluster.ts';
+import { readNodeNames } from '../../verbs/node-names.ts';
 import {
   bringBackFiles,
   discard,
@@ -101,10 +102,15 @@ async function fromMember({ member: given, ...from }: { member: string; othersAr
     const warning = `What ${given} had not yet heard of when the others were lost is gone, and the others can never come back with their data.`;
     const finish = await restoreFrom(session, { ...from, confirm: confirming(session, call, warning) });
     const lost = session.cluster.hosts.filter((host) => isEtcdMember(host) && host.name !== member);
+    const noted = await readNodeNames(session.state.directory);
+    const nameOf = ({ named, name: written, address }: Host): string => (named ? written : (noted[address] ?? 'ITS-HOSTNAME'));
     return ending(session, { finish, options, io }, (took) =>
       done(took, [
         `${given} is etcd’s only member, and the API answers. Next, one after the other:`,
-        ...lost.map((host) => `  slipway remove ${host.name} --dead`),
+        ...lost
+          .filter(({ named }) => !named)
+          .map((host) => `  write name: ${nameOf(host)} to the line of ${host.address} in ${options.file}`),
+        ...lost.map((host) => `  slipway remove ${nameOf(host)} --dead`),
         '  slipway verify',
         'Keep the lost ones from starting again as they are: together they could go on as a second cluster, with the old data.',
         `Then join new members. The data as they were stay on the host, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,

@@ -2,8 +2,8 @@ import { SlipwayError } from '../../base/errors.ts';
 import { isControlPlane, isEtcdMember, isNode } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
+import { nodeOf } from '../context/known-nodes.ts';
 import { knownMembers, quorumOf, type Member } from '../../view/members.ts';
-import { registeredNodes } from '../../view/nodes.ts';
 
 export interface Caution {
   host: string;
@@ -22,9 +22,8 @@ export function cautions(context: Context, healthy: ReadonlySet<string>): Cautio
   const staying = context.cluster.hosts.filter((host) => !leaving.includes(host));
   const voters = knownMembers(context)?.members.filter(({ learner }) => !learner);
   const going = leaving.filter((host) => voters?.some(({ name }) => name === host.name));
-  const ready = readyNodes(context);
   if (!staying.some(isControlPlane) || going.length === voters?.length) {
-    const orphans = staying.filter(({ name }) => ready.has(name));
+    const orphans = staying.filter((host) => isReady(context, host));
     if (orphans.length === 0) return [];
     throw unsafe(leaving, {
       message: `with ${names(leaving)} the whole cluster goes, and ${names(orphans)} would stay behind in it`,
@@ -39,13 +38,10 @@ export function cautions(context: Context, healthy: ReadonlySet<string>): Cautio
       message: `without ${names(going)} etcd would have ${left} of its ${voters?.length} members, and needs ${needed}`,
       hint: `so that they leave it first, one after the other: ${going.map(({ name }) => `slipway remove ${name}`).join('; ')}. The whole cluster: slipway reset without --limit`,
     });
-  return leaving.flatMap((host) => caution(context, { host, members: going.includes(host) ? voters : undefined, ready }) ?? []);
+  return leaving.flatMap((host) => caution(context, { host, members: going.includes(host) ? voters : undefined }) ?? []);
 }
 
-function caution(
-  context: Context,
-  { host, members, ready }: { host: Host; members: readonly Member[] | undefined; ready: ReadonlySet<string> },
-): Caution | undefined {
+function caution(context: Context, { host, members }: { host: Host; members: readonly Member[] | undefined }): Caution | undefined {
   const { name } = host;
   if (members)
     return {
@@ -59,7 +55,7 @@ function caution(
       message: 'etcd runs there, and no control plane that answers tells whether the others have a quorum without it',
       hint: 'slipway status shows what is down',
     };
-  if (isNode(host) && ready.has(name))
+  if (isNode(host) && isReady(context, host))
     return {
       host: name,
       message: 'it is a node of the running cluster, which loses its pods at once',
@@ -74,6 +70,4 @@ function unsafe(hosts: readonly Host[], { message, hint }: { message: string; hi
   return new SlipwayError(message, { code: 'RESET_UNSAFE', category: 'refused', where: { host: hosts[0]!.name }, hint });
 }
 
-function readyNodes(context: Context): Set<string> {
-  return new Set([...(registeredNodes(context)?.values() ?? [])].flatMap(({ name, ready }) => (ready === 'True' ? [name] : [])));
-}
+const isReady = (context: Context, host: Host): boolean => nodeOf(context, host)?.ready === 'True';

@@ -3,12 +3,12 @@ import { versionsOn } from '../../components/declare.ts';
 import { isNode, nodeTaints } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { taintText } from '../../config/taints.ts';
-import { registeredNodes } from '../../view/nodes.ts';
 import { runningOn } from '../../view/running.ts';
 import type { Context } from '../context/context.ts';
+import { nodeOf } from '../context/known-nodes.ts';
 
 /** As the API sees it: a node that is not registered yet is nobody's loss. */
-export const isAway = (context: Context, { name }: Host): boolean => (registeredNodes(context)?.get(name)?.ready ?? 'True') !== 'True';
+export const isAway = (context: Context, host: Host): boolean => (nodeOf(context, host)?.ready ?? 'True') !== 'True';
 
 /** Whether its pods move elsewhere before a turn of it. */
 export const isDrained = (context: Context, host: Host): boolean =>
@@ -29,8 +29,8 @@ function hasOthers(context: Context, host: Host): boolean {
 }
 
 /** By somebody who means it to stay so. */
-function isCordoned(context: Context, { name }: Host): boolean {
-  const node = registeredNodes(context)?.get(name);
+function isCordoned(context: Context, host: Host): boolean {
+  const node = nodeOf(context, host);
   return node !== undefined && node.cordoned && !node.cordonedByUs;
 }
 
@@ -38,7 +38,7 @@ const writtenTaints = (host: Host): string[] => nodeTaints(host).map(taintText);
 
 /** By the cluster file, or by hand. Kubernetes' own taints come and go with what a node is like at the moment. */
 function hardTaints(context: Context, host: Host): string[] {
-  const found = registeredNodes(context)?.get(host.name)?.taints ?? [];
+  const found = nodeOf(context, host)?.taints ?? [];
   return [...writtenTaints(host), ...found].filter(
     (taint) => !taint.startsWith('node.kubernetes.io/') && !taint.endsWith(':PreferNoSchedule'),
   );

@@ -6,7 +6,7 @@ import { reservedAddressComplaint, reservedNameComplaint } from '../../config/re
 import { oncePerContext, plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { claimedName } from '../../phases/context/normalise.ts';
-import { isLocated, knownAddress, knownName } from './known-nodes.ts';
+import { isLocated, knownAddress, knownName } from '../../phases/context/known-nodes.ts';
 
 /**
  * Refuses names and addresses under which a host would be taken for somebody else: they go into its certificates, and where the cluster file has

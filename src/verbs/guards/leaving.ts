@@ -4,6 +4,7 @@ import { controlPlanes, isEtcdMember, isServer, leasesInEtcd } from '../../compo
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { LOCAL_BACKUPS } from '../../config/schema.ts';
 import { plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
+import { knownName } from '../../phases/context/known-nodes.ts';
 import { listedMembers, type Removal } from '../../phases/remove/removal.ts';
 import { backupsFrom } from '../../view/backups.ts';
 import { knownMembers, quorumOf } from '../../view/members.ts';
@@ -29,11 +30,12 @@ export function refuseUnknown(context: Context): void {
     const needsAddress = isServer(host) || leasesInEtcd(context.cluster);
     const lacking = [...(isKnown ? [] : ['name']), ...(needsAddress && host.privateAddress === undefined ? ['privateAddress'] : [])];
     if (lacking.length === 0) continue;
+    const was = isKnown ? undefined : knownName(context, host);
     throw new SlipwayError(`the cluster file has no ${list(lacking)} of ${host.name}, and a dead host cannot be asked`, {
       code: 'REMOVE_UNSAFE',
       category: 'refused',
       where: { host: host.name },
-      hint: 'write to its line what kubectl get nodes -o wide or etcdctl member list shows of it, and remove it by that name',
+      hint: `write to its line what kubectl get nodes -o wide or etcdctl member list shows of it${was === undefined ? '' : ` (it was ${was})`}, and remove it by that name`,
     });
   }
 }

@@ -12,7 +12,7 @@ import { isLoaded } from '../../phases/rollout/turn.ts';
 import { unitStep } from '../../phases/steps/step-ids.ts';
 import { hasData, quorumOf } from '../../view/members.ts';
 import type { OpenCluster } from '../open/cluster.ts';
-import { debtText, readDebts } from '../owed.ts';
+import { debtOf, debtText, readDebts } from '../owed.ts';
 
 /** Says which hosts the plan goes on without, and what else it must do without for that. */
 export async function warnOfSkipped({ skipped = [], upgrading, versions }: Context, { state, emit }: OpenCluster): Promise<void> {
@@ -20,7 +20,7 @@ export async function warnOfSkipped({ skipped = [], upgrading, versions }: Conte
   const debts = await readDebts(state.directory);
   const command = upgrading ? `slipway upgrade --to ${versions.kubernetes}` : 'slipway apply';
   for (const { host, error } of skipped) {
-    const debt = debts[host.name];
+    const debt = debtOf(debts, host);
     emit({
       code: 'warning',
       message: `${host.name} cannot be reached and is left out: ${error.message}${debt === undefined ? '' : `; it has been ${debtText(debt)}`}`,

@@ -5,6 +5,7 @@ import { several } from '../../base/words.ts';
 import { controlPlanes } from '../../components/topology.ts';
 import type { Step } from '../../engine/step.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
+import { nodeOf } from '../../phases/context/known-nodes.ts';
 import { serverVersion } from '../../phases/context/versions.ts';
 import { observerOf } from '../../phases/nodes.ts';
 import { afterwards } from '../../phases/remove/removal.ts';
@@ -48,8 +49,7 @@ export function waysFrom(context: Context): Ways {
 
 /** When all have the new version, an upgrade has yet to let the last nodes take pods again, and to write the cluster file. */
 const isUnfinished = (context: Context, running: string): boolean =>
-  semver.lt(context.versions.kubernetes, running) ||
-  context.cluster.hosts.some(({ name }) => registeredNodes(context)?.get(name)?.cordonedByUs);
+  semver.lt(context.versions.kubernetes, running) || context.cluster.hosts.some((host) => nodeOf(context, host)?.cordonedByUs);
 
 const refusal = (code: string, message: string, hint: string): SlipwayError =>
   new SlipwayError(message, { code, category: 'refused', hint });

@@ -18,6 +18,7 @@ import type { Runner, RunnerStats } from '../../remote/runner.ts';
 import { FIXED_CHECK } from '../fixed-in-backup.ts';
 import { identityProblem, type IdentityOptions } from '../guards/identity.ts';
 import { readNodeNames } from '../node-names.ts';
+import { refuseMoved } from './limit.ts';
 import { openAnyState } from './state.ts';
 import { bundleOf, storeFor, type Bundle, type Environment } from './store.ts';
 import { targetsOf } from './targets.ts';
@@ -60,6 +61,8 @@ export interface OpenOptions extends Pick<OpenCluster, 'file' | 'emit' | 'stop'>
   loaded: LoadedCluster;
   verb: string;
   limit?: readonly string[] | undefined;
+  /** The words of which the limit was made. */
+  given?: readonly string[];
   skipCheck?: readonly string[];
   env: Environment;
   /** `user@machine`, for others who find the hosts locked. */
@@ -74,6 +77,7 @@ export async function openCluster({
   file,
   verb,
   limit,
+  given = [],
   skipCheck = [],
   env,
   operator,
@@ -126,6 +130,7 @@ export async function openCluster({
         now: Date.now(),
       });
       loadedName = new Map(cluster.hosts.map((host, i) => [gathered.context.cluster.hosts[i]!.name, host.name]));
+      refuseMoved(gathered.context, { hosts: cluster.hosts, given });
       const problem = without === 'telling' ? undefined : identityProblem(gathered.context, { directory: state.directory, ...strangers });
       if (problem) throw problem;
       return gathered;

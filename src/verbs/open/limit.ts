@@ -1,6 +1,7 @@
 import { SlipwayError } from '../../base/errors.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { didYouMean } from '../../config/suggest.ts';
+import { wasRead, type Context } from '../../phases/context/context.ts';
 import { stateDirectory } from '../../pki/state.ts';
 import { readNodeNames } from '../node-names.ts';
 
@@ -15,8 +16,7 @@ export async function knownHosts(
   { name, hosts }: Cluster,
   { file, given }: { file: string; given: readonly string[] },
 ): Promise<KnownHosts> {
-  const isPlain = split(given).every((word) => inFile(hosts, bare(word)) !== undefined);
-  return isPlain ? { hosts } : { hosts, nodeNames: await readNodeNames(stateDirectory(file, name)) };
+  return notInFile(hosts, given).length === 0 ? { hosts } : { hosts, nodeNames: await readNodeNames(stateDirectory(file, name)) };
 }
 
 /**
@@ -41,6 +41,29 @@ export function hostsTold(cluster: KnownHosts, given: readonly string[]): string
   return cluster.hosts.flatMap(({ name }) => (named.includes(name) ? [name] : []));
 }
 
+/**
+ * What was noted holds only while the hosts agree: they may have changed places since. `hosts` are those of the file.
+ *
+ * @throws SlipwayError HOST_NAME_INVALID (refused).
+ */
+export function refuseMoved(context: Context, { hosts, given }: { hosts: readonly Host[]; given: readonly string[] }): void {
+  const words = notInFile(hosts, given);
+  for (const host of context.cluster.hosts.filter((one) => !one.named && wasRead(context, one))) {
+    const was = context.nodeNames?.[host.address];
+    if (was === undefined || was === host.name || ![was, host.name].some((name) => words.includes(name))) continue;
+    throw new SlipwayError(`${host.address} was ${was}, and is ${host.name} now`, {
+      code: 'HOST_NAME_INVALID',
+      category: 'refused',
+      where: { host: host.name },
+      hint: 'give the address of the host that is meant',
+    });
+  }
+}
+
+const notInFile = (hosts: readonly Host[], given: readonly string[]): string[] =>
+  split(given)
+    .map(bare)
+    .filter((word) => inFile(hosts, word) === undefined);
 const split = (given: readonly string[]): string[] => given.flatMap((text) => text.split(',')).map((word) => word.trim());
 const isExcluding = (word: string): boolean => word.startsWith('!');
 const bare = (word: string): string => (isExcluding(word) ? word.slice(1).trim() : word);

@@ -37,6 +37,12 @@ describe('what hosts are owed that did not answer', () => {
     expect(await run([], day(4))).toEqual({});
   });
 
+  test('stays owed by a host that has got a name in the cluster file since', async () => {
+    const debt = { since: new Date(day(1)).toISOString(), verb: 'slipway apply', reason: 'nobody there' };
+    await writeFile(join(directory, 'owed.json'), JSON.stringify({ [base.cluster.hosts[1]!.address]: debt }));
+    expect(await run([], day(2), false)).toEqual({ 'w-1': 'since 2026-11-01 (slipway apply: nobody there)' });
+  });
+
   test('stays owed by a run that failed', async () => {
     await run(['w-1'], day(1));
     expect(await run(['w-2'], day(2), false)).toEqual({

@@ -1,6 +1,7 @@
 import { groupBy } from '../../base/group.ts';
 import type { Host } from '../../config/cluster.ts';
-import { oncePerContext, type Context } from '../../phases/context/context.ts';
+import { registeredNodes, type Node } from '../../view/nodes.ts';
+import { oncePerContext, wasRead, type Context } from './context.ts';
 
 /** The names of nodes and the addresses that their kubelets were last given certificates for. Those of hosts that have left are among them. */
 const certified = oncePerContext(({ inventory }) =>
@@ -20,6 +21,10 @@ export function knownName(context: Context, host: Host): string | undefined {
   const there = isLocated(host) ? byAddress(context).get(host.privateAddress) : undefined;
   return context.nodeNames?.[host.address] ?? (there?.length === 1 ? there[0]!.name : undefined);
 }
+
+/** The node that a host is, as the API has it. One without a name in the file goes by its address until it was read. */
+export const nodeOf = (context: Context, host: Host): Node | undefined =>
+  registeredNodes(context)?.get(wasRead(context, host) ? host.name : (knownName(context, host) ?? host.name));
 
 /** The private address that a host has, or had when it was last given a certificate. */
 export const knownAddress = (context: Context, host: Host): string | undefined =>
