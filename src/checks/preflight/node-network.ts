@@ -49,6 +49,13 @@ function device(host: Host, facts: Facts): PreflightFinding | undefined {
       what: `its interface ${host.interface} is down`,
       hint: `Run ip link set ${host.interface} up, or set interface in the cluster file to one of: ${others}.`,
     });
+  const taken = Object.values(facts.routesTo).map((way) => way?.device);
+  const holder = facts.interfaces.find(({ addresses }) => addresses.some(({ address }) => address === host.privateAddress))?.name;
+  if (holder !== device.name && taken.includes(holder) && !taken.includes(device.name))
+    return finding('warning', host.name, {
+      what: `pods would be sent to other nodes by ${device.name}, and the host reaches these by ${holder!}`,
+      hint: `Set interface in the cluster file to ${holder!}, or leave it out.`,
+    });
   return undefined;
 }
 

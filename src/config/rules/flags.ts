@@ -18,7 +18,8 @@ const TAKEN: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'initial-cluster-token': MEMBERS,
   },
   containerd: { root: mount('/var/lib/containerd'), state: 'Remove it.' },
-  kubelet: { 'root-dir': mount('/var/lib/kubelet') },
+  kubelet: { 'root-dir': mount('/var/lib/kubelet'), 'cluster-domain': field('clusterDomain') },
+  flanneld: { 'public-ip': 'Write it as the privateAddress of each host.' },
   'kube-apiserver': { 'service-cluster-ip-range': field('serviceCidr') },
   'kube-controller-manager': {
     'cluster-cidr': field('podCidr'),

@@ -160,11 +160,31 @@ const corefileIsAll: Rule = {
   },
 };
 
+const within = (inner: string, outer: string): boolean => inner === outer || inner.endsWith(`.${outer}`);
+
+/** Judged only where every directive names its zones itself: without any it has those of its block (coredns, plugin/kubernetes). */
+const corefileHasDomain: Rule = {
+  needs: ['addons.coredns', 'network.clusterDomain'],
+  check: ({ addons: { coredns }, network: { clusterDomain } }) => {
+    const text = typeof coredns === 'boolean' || typeof coredns.corefile !== 'string' ? '' : coredns.corefile.replaceAll(/#.*$/gm, '');
+    const directives = [...text.matchAll(/^[ \t]*kubernetes\b([^{\n]*)/gm)].map(([, zones]) => zones!.match(/[^\s"]+/g) ?? ['.']);
+    const zones = directives.flat().map((zone) => zone.toLowerCase().replace(/\.$/, ''));
+    const isOpen = /\{\$|^\s*(import|rewrite)\b/m.test(text);
+    if (isOpen || zones.length === 0 || zones.some((zone) => zone === '' || within(clusterDomain, zone))) return [];
+    return [
+      {
+        path: [...COREDNS, 'corefile'],
+        message: `the Corefile has Services in ${zones[0]!}, and pods ask for them in ${clusterDomain}`,
+        hint: `Write kubernetes ${clusterDomain} there.`,
+      },
+    ];
+  },
+};
+
 const stubDomainsApart: Rule = {
   needs: ['addons.coredns', 'network.clusterDomain'],
   check: ({ addons: { coredns }, network: { clusterDomain } }) => {
     if (typeof coredns === 'boolean') return [];
-    const within = (inner: string, outer: string): boolean => inner === outer || inner.endsWith(`.${outer}`);
     return Object.keys(coredns.stubDomains)
       .filter((domain) => within(domain, clusterDomain) || within(clusterDomain, domain))
       .map((domain) => ({
@@ -202,6 +222,7 @@ export const serviceRules: readonly Rule[] = [
   mirrorsEncrypted,
   registryMirrorsEncrypted,
   corefileIsAll,
+  corefileHasDomain,
   stubDomainsApart,
   forwardsElsewhere,
 ];

@@ -834,6 +834,12 @@ test.each([
   ['runtime: { registryMirrors: [{ registry: docker.io, endpoints: ["https://a.example,https://b.example"] }] }', 'is more than one URL'],
   ['artifacts: { source: { mirror: "https://a.example/ https://b.example/" } }', 'is more than one URL'],
   ['runtime: { registryMirrors: [{ registry: .., endpoints: ["https://a.example"] }] }', 'is not the name of a registry'],
+  [
+    'addons: { coredns: { corefile: ".:1053 {\\n health\\n ready\\n kubernetes other.local in-addr.arpa {\\n }\\n}" } }',
+    'has Services in other.local, and pods ask for them in cluster.local',
+  ],
+  ['components: { kubelet: { args: { cluster-domain: a.local } } }', 'Write it as spec.network.clusterDomain'],
+  ['components: { flanneld: { args: { public-ip: 10.0.0.1 } } }', 'privateAddress of each host'],
   ['backup: { schedule: " " }', 'is not a time as systemd writes it'],
 ])('what cannot work is refused: %s', (line, problem) => {
   expect(problemsOf(spec(line))).toContainEqual(expect.stringContaining(problem));
