@@ -53,7 +53,7 @@ describe('a setting with which all units come up, and the API never hears of the
 async function failedWith(lab: TestLab, components: string): Promise<string> {
   const file = join(lab.directory, 'cluster.yaml');
   const text = await readFile(file, 'utf8');
-  await appendFile(file, `  components: { ${components} }\n  rollout: { timeoutSeconds: 60 }\n`);
+  await appendFile(file, `  components: { ${components} }\n  rollout: { timeoutSeconds: 45 }\n`);
   const { exitCode, stderr } = await lab.slipway('apply', '--yes');
   await writeFile(file, text);
   expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/could not wait .*; what ran before was put back, and serves again/)]);
@@ -79,6 +79,19 @@ describe('a setting with which a daemon calls itself healthy, and does no work',
     );
     expect(said).toContain('kube-proxy.service runs, and has not written the rules of Services since it was started');
     expect(await lab.on('w-1', 'systemctl show -P MainPID kube-proxy')).toBe(before);
+  });
+
+  test.each([
+    ['the kubelet lacks its resolv.conf', 'kubelet: { args: { resolv-conf: /no/such } }', 'the kubelet would start no pod'],
+    ['the scheduler watches what is not served', 'kube-scheduler: { args: { feature-gates: GenericWorkload=true } }', 'sched-handler-sync'],
+    ['pods have tokens for another audience', 'kube-apiserver: { args: { api-audiences: vault } }', 'refuses the tokens that pods have'],
+    [
+      'the API server does not know the key that it signs with',
+      'kube-apiserver: { args: { service-account-key-file: /etc/kubernetes/pki/ca.crt } }',
+      'refuses the tokens that it signs',
+    ],
+  ])('is put back where %s', async (_, components, words) => {
+    expect(await failedWith(lab, components)).toContain(words);
   });
 
   test('is put back where the only controller manager cannot lead', async () => {

@@ -1,12 +1,12 @@
 import { imageReference } from '../../artifacts/catalogue.ts';
 import { HTTP_GET } from '../../base/http-get.ts';
 import { scriptOf } from '../../base/scripts.ts';
-import { quote, sh, type Shell } from '../../base/quote.ts';
+import { quote, sh } from '../../base/quote.ts';
 import { cgroupDriver, containerd, containerdPlace } from '../../components/containerd.ts';
 import { declarations } from '../../components/declare.ts';
 import { flanneld, NETWORK } from '../../components/flanneld.ts';
 import { kubeProxy, PROXY_METRICS_PORT } from '../../components/kube-proxy.ts';
-import { KUBELET_IDENTITY, KUBELET_KUBECONFIG } from '../../components/kubelet.ts';
+import { kubelet, KUBELET_IDENTITY, KUBELET_KUBECONFIG } from '../../components/kubelet.ts';
 import { BIN, isControlPlane, leasesInEtcd } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { KEPT, OPT } from '../../engine/state.ts';
@@ -15,7 +15,7 @@ import type { Context } from '../context/context.ts';
 import { artefactVersion } from '../deliver-artifacts.ts';
 import { untilDone } from '../steps/manifests.ts';
 import { hasTurn, nodeChange, restartedInTurn } from './batches.ts';
-import { RESTARTS, running } from './turn.ts';
+import { RESTARTS, running, type Trial } from './turn.ts';
 
 /** A node asks the API with it how it is. Workers get it when they have their first turn. */
 const KUBECTL = 'kubectl';
@@ -44,12 +44,12 @@ export function nodeGate(context: Context, host: Host): Pick<Desired, 'summary' 
   );
   const ask = asking(context, host);
   const asBefore = `${scriptOf('phases/started')}\n${scriptOf('phases/node-as-before', { BEFORE })}`;
-  const trials = [podTrial, rulesTrial].flatMap((trial) => trial(context, host) ?? []);
+  const trials = [podTrial, rulesTrial, resolverTrial].flatMap((trial) => trial(context, host) ?? []);
   return {
     summary: 'wait until its units are up, and the API finds the node and its pods as ready as before',
     action: {
       kind: 'wait',
-      before: [ask, NOTE, ...trials.map(({ before }) => before)].join('\n'),
+      before: [ask, NOTE, ...trials.flatMap(({ before }) => before ?? [])].join('\n'),
       condition: [
         ...(leasesInEtcd(context.cluster) ? [STAYS_IN_ETCD] : []),
         HTTP_GET,
@@ -74,10 +74,11 @@ const STAYS_IN_ETCD = sh`[ ! -e ${`${KEPT}/files${NETWORK}`} ] || echo ${'the ne
 /** What was ready before the change, as lines of `s_seen`, and a line of each trial that succeeded. */
 const BEFORE = `${KEPT}/ready`;
 
-/** Of something that a node which could do it before its turn can do after it. */
-interface Trial {
-  before: Shell;
-  condition: Shell;
+/** The kubelet reads it for every new pod, and stays ready without it (kubernetes, GetPodDNS in pkg/kubelet/network/dns). */
+function resolverTrial({ cluster }: Context): Trial | undefined {
+  const path = cluster.components[kubelet.name]?.args['resolv-conf'] ?? '';
+  if (path === '') return undefined;
+  return { condition: sh`[ -f ${path} ] || s_not_yet ${`the kubelet would start no pod: its --resolv-conf, ${path}, is not there`}` };
 }
 
 /** Where the turn restarts kube-proxy: it writes its rules. */

@@ -3,11 +3,10 @@ import { quote, sh, type Shell } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import type { Component } from '../../components/component.ts';
 import { API_ENDPOINT_UNIT, ENDPOINT_IDENTITY, returnSeconds } from '../../components/api-endpoint.ts';
-import { declarations, versionsOn } from '../../components/declare.ts';
+import { versionsOn } from '../../components/declare.ts';
 import { etcd, etcdctlOfMember, hasDataOf, LOCAL_ETCDCTL } from '../../components/etcd.ts';
 import { serverComponents as components } from '../../components/index.ts';
 import { kubeApiserver } from '../../components/kube-apiserver.ts';
-import { kubeControllerManager } from '../../components/kube-controller-manager.ts';
 import { node } from '../../components/node.ts';
 import {
   controlPlanes,
@@ -32,7 +31,8 @@ import { foreignUnits } from '../foreign/units.ts';
 import { installOn, stepsOf, type Installation, type UnitStep } from '../steps/install.ts';
 import { savedStep, servesStep, unitStep } from '../steps/step-ids.ts';
 import { afterNodes, hasTurn } from './batches.ts';
-import { isLoaded, restarts, RESTARTS, running, serves } from './turn.ts';
+import { answers, healthSpecOf, trialsOf } from './server-trials.ts';
+import { isLoaded, restarts, RESTARTS, running, serves, type Trial } from './turn.ts';
 
 const unitOf = ({ name }: Component): string => `${name}.service`;
 const carriesApi = (component: Component): boolean => component === etcd || component === kubeApiserver;
@@ -66,7 +66,7 @@ export function oneByOne(context: Context): (installation: Installation) => Desi
     const change = `${host.name}/${convertsData(context, host, component) ? component.name : 'control-plane'}`;
     const taking = <D extends Desired>(step: D): D => ({ ...waiting(step, turn), lane: 'rollout', change });
     const restart = taking(carriesApi(component) ? { ...start, effect } : start);
-    const last: Desired = { ...gate(context, host, component), change };
+    const last: Desired = { ...gate(context, host, component, trialsOf(context, host, component)), change };
     return [
       ...inputs.map(taking),
       ...(component === etcd
@@ -184,19 +184,23 @@ function handOver(host: Host, heirs: readonly Host[]): Desired {
   };
 }
 
-function gate(context: Context, host: Host, component: Component): Desired {
+/** `trials`: only of a gate that ends a change, where there is a before. */
+function gate(context: Context, host: Host, component: Component, trials: readonly Trial[] = []): Desired {
   const unit = unitStep(host, component);
+  const notes = [
+    ...(isControlPlane(host) && carriesApi(component) ? [`${CLUSTER} >${KNOWN}`] : []),
+    ...trials.flatMap(({ before }) => before ?? []),
+  ];
   return {
     id: servesStep(host, component),
     host: host.name,
     summary: `wait until ${component.name} serves${isLoaded(context, host, unitOf(component)) ? ' again' : ''}`,
     action: {
       kind: 'wait',
-      ...(isControlPlane(host) && carriesApi(component) ? { before: `${CLUSTER} >${KNOWN}` } : {}),
-      ...(component === kubeControllerManager ? { before: `${controllersWork()}\ns_note_controllers` } : {}),
+      ...(notes.length > 0 ? { before: notes.join('\n') } : {}),
       ...(convertsData(context, host, component) ? { irreversible: hasDataOf(versionsOn(context, host).etcd) } : {}),
       ...(component === etcd ? holdsQuorum(context, host) : {}),
-      condition: healthOf(context, host, component),
+      condition: [healthOf(context, host, component), ...trials.map(({ condition }) => condition)].join('\n'),
       timeoutSeconds: context.cluster.rollout.timeoutSeconds + noticeSeconds(context.cluster) + returnSeconds(context.cluster),
       units: [unitOf(component)],
       restarts: RESTARTS,
@@ -263,11 +267,5 @@ function healthOf(context: Context, host: Host, component: Component): string {
 ${etcdctlOfMember(quote(members.join(',')))} --command-timeout=5s endpoint health || { echo ${quote(`${unitOf(etcd)} runs, and is not healthy`)}; exit 1; }
 ${isControlPlane(host) && serves(context, host, unitOf(kubeApiserver)) ? apiServes(context, host) : ''}`;
   }
-  const { port, path } = declarations(context, host).find((declared) => declared.component === component)!.declaration.health!;
-  return `${unit}
-${KUBECTL} --server=https://127.0.0.1:${port} --insecure-skip-tls-verify get --raw ${quote(path)} --request-timeout=5s
-${component === kubeControllerManager ? `${controllersWork()}\ns_controllers_as_before` : ''}`;
+  return `${unit}\n${answers(healthSpecOf(context, host, component))}`;
 }
-
-/** Whoever leads: so the last controller manager that can is never given up for one that cannot. */
-const controllersWork = (): Shell => scriptOf('phases/controllers-work', { KUBECTL, WORKED: `${KEPT}/controllers` });

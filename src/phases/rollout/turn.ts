@@ -1,4 +1,4 @@
-import { sh } from '../../base/quote.ts';
+import { sh, type Shell } from '../../base/quote.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { UnitState } from '../../engine/state.ts';
 import { stateOf, type Context } from '../context/context.ts';
@@ -7,6 +7,12 @@ import type { Installation } from '../steps/install.ts';
 
 /** What ends so often does not come up. */
 export const RESTARTS = 12;
+
+/** A part of a gate: what could be done before a turn can be done after it. As the fields of a WaitAction. */
+export interface Trial {
+  before?: Shell;
+  condition: Shell;
+}
 
 /**
  * On the way back the nodes have their turns before the control planes: a kubelet may not be newer than an API server.
