@@ -74,11 +74,10 @@ const STAYS_IN_ETCD = sh`[ ! -e ${`${KEPT}/files${NETWORK}`} ] || echo ${'the ne
 /** What was ready before the change, as lines of `s_seen`, and a line of each trial that succeeded. */
 const BEFORE = `${KEPT}/ready`;
 
-/** The kubelet reads it for every new pod, and stays ready without it (kubernetes, GetPodDNS in pkg/kubelet/network/dns). */
+/** Where the kubelet has a resolv.conf of the user's: it is there. */
 function resolverTrial({ cluster }: Context): Trial | undefined {
-  const path = cluster.components[kubelet.name]?.args['resolv-conf'] ?? '';
-  if (path === '') return undefined;
-  return { condition: sh`[ -f ${path} ] || s_not_yet ${`the kubelet would start no pod: its --resolv-conf, ${path}, is not there`}` };
+  const file = cluster.components[kubelet.name]?.args['resolv-conf'] ?? '';
+  return file === '' ? undefined : { condition: scriptOf('phases/finds-resolver', { FILE: file }) };
 }
 
 /** Where the turn restarts kube-proxy: it writes its rules. */

@@ -1,4 +1,4 @@
-# A function `s_controllers_work`: succeeds when some controller manager takes note of a new object, a ReplicaSet without pods. A process that answers says nothing
+# A function `s_controllers_work SECONDS`: succeeds when some controller manager takes note of a new object, a ReplicaSet without pods. A process that answers says nothing
 # of that: it makes its controllers, and reads their files and flags, only once it leads; and none of them sees an object before all are made
 # (kubernetes, Run in cmd/kube-controller-manager/app/controllermanager.go).
 #
@@ -11,13 +11,13 @@ s_controllers_work() {
   "spec": { "replicas": 0, "selector": { "matchLabels": { "slipway.dev/gate": "controllers" } },
     "template": { "metadata": { "labels": { "slipway.dev/gate": "controllers" } }, "spec": { "containers": [{ "name": "none", "image": "none" }] } } } }
 END
-  s_api wait replicaset/slipway-gate '--for=jsonpath={.status.observedGeneration}=1' --timeout=5s >/dev/null && s_seen=yes || s_seen=no
+  s_api wait replicaset/slipway-gate '--for=jsonpath={.status.observedGeneration}=1' --timeout="$1s" >/dev/null && s_seen=yes || s_seen=no
   s_api delete replicaset/slipway-gate --wait=false --request-timeout=10s >/dev/null || :
   [ $s_seen = yes ]
 }
 
-# Before a change, and after it: what did not work before is not asked for.
-s_note_controllers() { ! s_controllers_work || : >"$WORKED"; }
+# Before a change, and after it: what did not work before is not asked for. Before, the lease may be passing to another leader.
+s_note_controllers() { ! s_controllers_work 30 || : >"$WORKED"; }
 s_controllers_as_before() {
-  [ ! -e "$WORKED" ] || s_controllers_work || { echo 'kube-controller-manager.service runs, and no controller of the cluster works any more'; exit 1; }
+  [ ! -e "$WORKED" ] || s_controllers_work 5 || { echo 'kube-controller-manager.service runs, and no controller of the cluster works any more'; exit 1; }
 }
