@@ -99,6 +99,20 @@ describe('a setting with which a daemon calls itself healthy, and does no work',
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
     expect(await lab.kubectl('-n kube-system get replicasets -o name')).not.toContain('slipway-gate');
   });
+
+  test('is put back where an audience is taken away, to which tokens have come in two steps', async () => {
+    const file = join(lab.directory, 'cluster.yaml');
+    const text = await readFile(file, 'utf8');
+    for (const audiences of ['vault,https://kubernetes.default.svc.cluster.local', 'vault']) {
+      await writeFile(file, `${text}  components: { kube-apiserver: { args: { api-audiences: "${audiences}" } } }\n`);
+      await lab.ok('apply', '--yes');
+      // For a new token.
+      await lab.kubectl('-n kube-system rollout restart deployment/coredns');
+      await lab.kubectl('-n kube-system rollout status deployment/coredns --timeout=120s');
+    }
+    await writeFile(file, text);
+    expect(await failedWith(lab, '')).toContain('refuses the tokens that pods have');
+  });
 });
 
 describe('three controller managers, and a setting with which none can lead', () => {

@@ -11,7 +11,7 @@ export const nodeNetwork: PreflightCheck = {
   run: (context) =>
     perHost(context, (host, facts) => {
       const wrong = own(host, facts);
-      return wrong === undefined ? [device(host, facts), ...ways(context, host, facts)] : [wrong];
+      return wrong === undefined ? [device(context, host, facts), ...ways(context, host, facts)] : [wrong];
     }),
 };
 
@@ -35,7 +35,7 @@ function own({ name, privateAddress }: Host, facts: Facts): PreflightFinding | u
   });
 }
 
-function device(host: Host, facts: Facts): PreflightFinding | undefined {
+function device({ cluster }: PreflightContext, host: Host, facts: Facts): PreflightFinding | undefined {
   if (host.interface === undefined) return undefined;
   const device = facts.interfaces.find(({ name }) => name === host.interface);
   const others = list(facts.interfaces.filter(({ name, up }) => name !== 'lo' && up).map(({ name }) => name));
@@ -49,7 +49,8 @@ function device(host: Host, facts: Facts): PreflightFinding | undefined {
       what: `its interface ${host.interface} is down`,
       hint: `Run ip link set ${host.interface} up, or set interface in the cluster file to one of: ${others}.`,
     });
-  const taken = Object.values(facts.routesTo).map((way) => way?.device);
+  const nodes = new Set(cluster.hosts.flatMap((other) => (other !== host && isNode(other) ? [other.privateAddress] : [])));
+  const taken = Object.entries(facts.routesTo).flatMap(([address, way]) => (nodes.has(address) ? [way?.device] : []));
   const holder = facts.interfaces.find(({ addresses }) => addresses.some(({ address }) => address === host.privateAddress))?.name;
   if (holder !== device.name && taken.includes(holder) && !taken.includes(device.name))
     return finding('warning', host.name, {

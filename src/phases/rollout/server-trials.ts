@@ -18,15 +18,16 @@ export const healthSpecOf = (context: Context, host: Host, component: Component)
 export const answers = ({ port, path }: Pick<HealthSpec, 'port' | 'path'>): Shell =>
   `${KUBECTL} --server=https://127.0.0.1:${port} --insecure-skip-tls-verify get --raw ${quote(path)} --request-timeout=5s || exit 1`;
 
-/** With Slipway's own values of these, tokens need no trial. */
+/** With Slipway's own values of these, tokens need no trial, unless the audiences were others before. */
 const OF_TOKENS = ['api-audiences', 'service-account-key-file', 'service-account-signing-key-file', 'service-account-signing-endpoint'];
 
 /** What a daemon of a control plane has to do after its turn, beyond calling itself healthy. */
 export function trialsOf(context: Context, host: Host, component: Component): Trial[] {
   const flags = context.cluster.components[component.name]?.args ?? {};
-  if (component === kubeApiserver && OF_TOKENS.some((flag) => flag in flags)) {
+  if (component === kubeApiserver) {
     const trying = scriptOf('phases/takes-tokens', { KUBECTL, EARLIER: `${KEPT}/token` });
-    return [{ before: `${trying}\ns_note_token`, condition: `${trying}\ns_tokens_as_before` }];
+    const note = OF_TOKENS.some((flag) => flag in flags) ? 's_note_token' : '! s_has_audiences || s_note_token';
+    return [{ before: `${trying}\n${note}`, condition: `${trying}\ns_tokens_as_before` }];
   }
   // Whoever leads: so the last one that can is never given up for one that cannot.
   if (component === kubeControllerManager) {

@@ -8,6 +8,7 @@ s_review() {
   printf '{ "apiVersion": "authentication.k8s.io/v1", "kind": "TokenReview", "spec": { "token": "%s" } }' "$1" |
     $KUBECTL create --validate=false --request-timeout=5s -f - -o 'jsonpath={.status.authenticated}{.status.error}'
 }
+s_has_audiences() { grep -qz -e ^--api-audiences= "/proc/$(systemctl show -P MainPID kube-apiserver.service)/cmdline"; }
 s_note_token() { s_new=$(s_token) && [ "$(s_review "$s_new")" = true ] && (umask 077 && printf %s "$s_new" >"$EARLIER"); }
 s_tokens_as_before() {
   [ -s "$EARLIER" ] || return 0

@@ -237,7 +237,15 @@ const situations: Readonly<Record<string, Situation>> = {
   'an address that is translated on the way': { cluster: hosts({ 'w-1': { address: '203.0.113.9' } }) },
   'an interface that does not exist': { cluster: hosts({ 'w-1': { interface: 'ens5' } }) },
   'an interface that is down': { cluster: hosts({ 'w-1': { interface: 'eth1' } }), facts: { 'w-1': more({ up: false }) } },
-  'an interface that leads to no other host': { cluster: hosts({ 'w-1': { interface: 'eth1' } }), facts: { 'w-1': more({ up: true }) } },
+  'an interface that leads to no other host': {
+    cluster: hosts({ 'w-1': { interface: 'eth1' } }),
+    facts: {
+      'w-1': (facts) => ({
+        ...more({ up: true })(facts),
+        routesTo: { ...facts.routesTo, '10.96.0.1': { device: 'eth1', source: '192.168.7.21' } },
+      }),
+    },
+  },
   'no route to another host': {
     facts: { 'w-1': change({ routesTo: { '10.0.0.11': undefined, '10.0.0.22': { device: 'eth0', source: '10.0.0.21' } } }) },
   },
