@@ -12,6 +12,7 @@ import { confirmPlan } from '../ask/confirm-plan.ts';
 import { ending } from '../result/ending.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { formatted } from '../result/formatted.ts';
+import { nextCommand } from '../result/next-command.ts';
 import { planText } from '../result/plan-text.ts';
 import { withSession } from '../run/session.ts';
 import { painter, table } from '../style.ts';
@@ -62,7 +63,7 @@ export const renew: Handler = async ({ args: names, options: given }, io) => {
           paint: painter(io.color.stdout),
           details: options.verbose,
           diffs,
-          next: `slipway certs renew ${names.join(' ')}`.trim(),
+          next: nextCommand(['certs', 'renew', ...names], options),
         });
       io.stdout.write(formatted(options.output, { text, data, exact: true }));
       return exitCodes.ok;

@@ -21,6 +21,7 @@ import { confirmByName, refuseWrongName } from '../ask/confirm-name.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
 import type { Io } from '../io.ts';
 import { ending } from '../result/ending.ts';
+import { nextCommand } from '../result/next-command.ts';
 import { planText } from '../result/plan-text.ts';
 import { withSession, type CommandSession } from '../run/session.ts';
 import { painter } from '../style.ts';
@@ -110,8 +111,8 @@ async function fromMember({ member: given, ...from }: { member: string; othersAr
         ...lost
           .filter(({ named }) => !named)
           .map((host) => `  write name: ${nameOf(host)} to the line of ${host.address} in ${options.file}`),
-        ...lost.map((host) => `  slipway remove ${nameOf(host)} --dead`),
-        '  slipway verify',
+        ...lost.map((host) => `  ${nextCommand(['remove', nameOf(host), '--dead'], { file: options.file })}`),
+        `  ${nextCommand(['verify'], { file: options.file })}`,
         'Keep the lost ones from starting again as they are: together they could go on as a second cluster, with the old data.',
         `Then join new members. The data as they were stay on the host, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
       ]),

@@ -10,6 +10,7 @@ import { confirmPlan } from '../ask/confirm-plan.ts';
 import { ending, inPart } from '../result/ending.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { formatted } from '../result/formatted.ts';
+import { nextCommand } from '../result/next-command.ts';
 import { planText } from '../result/plan-text.ts';
 import { lastUpgrade } from '../run/last-upgrade.ts';
 import { withSession, type SessionOptions } from '../run/session.ts';
@@ -53,7 +54,7 @@ export const upgrade: Handler = async ({ options: given }, io) => {
             paint: painter(io.color.stdout),
             details: options.verbose,
             diffs,
-            next: `slipway upgrade ${back ? '--rollback' : `--to ${to}`}`,
+            next: nextCommand(['upgrade', ...(back ? ['--rollback'] : ['--to', to])], options),
           }),
         ].join('\n');
       io.stdout.write(formatted(options.output, { text: shown, data, exact: true }));

@@ -1,0 +1,23 @@
+import { quote } from '../../base/quote.ts';
+import type { GlobalOptions } from '../commands/options.ts';
+
+type Scope = Pick<GlobalOptions, 'file'> &
+  Partial<Pick<GlobalOptions, 'limit' | 'skipPhase' | 'skipCheck' | 'skipUnreachable' | 'acceptOutage'>>;
+
+/** A command to be pasted, for this cluster and this part of it, and no other. `words`: those behind `slipway`. */
+export function nextCommand(
+  words: readonly string[],
+  { file, limit = [], skipPhase = [], skipCheck = [], skipUnreachable, acceptOutage }: Scope,
+): string {
+  return [
+    ...['slipway', ...words],
+    ...(file === 'cluster.yaml' ? [] : ['-f', file]),
+    ...limit.flatMap((host) => ['--limit', host]),
+    ...skipPhase.flatMap((phase) => ['--skip-phase', phase]),
+    ...skipCheck.flatMap((check) => ['--skip-check', check]),
+    ...(skipUnreachable ? ['--skip-unreachable'] : []),
+    ...(acceptOutage ? ['--accept-outage'] : []),
+  ]
+    .map(quote)
+    .join(' ');
+}
