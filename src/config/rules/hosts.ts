@@ -1,3 +1,4 @@
+import { groupBy } from '../../base/group.ts';
 import { isIPv4, rangeOf } from '../addresses.ts';
 import type { Cluster, Host } from '../cluster.ts';
 import type { Problem } from '../problem.ts';
@@ -48,6 +49,26 @@ const uniqueAddresses: Rule = {
         hint: 'Remove one of the two, or correct the address (or the ssh port, when several hosts are behind one address).',
       }),
     ),
+};
+
+/** A host without a name goes by its address. */
+const sharedAddressNeedsName: Rule = {
+  needs: ['ssh'],
+  check: ({ hosts }) => {
+    const byAddress = groupBy(hosts, ({ address }) => address);
+    return hosts.flatMap((host, i) =>
+      // Of one with the same login, uniqueAddresses has said enough.
+      host.named || byAddress.get(host.address)!.every((other) => sameSsh(host, other))
+        ? []
+        : [
+            {
+              path: ['spec', 'hosts', i, 'address'],
+              message: `several hosts are behind ${host.address}, and this one has no name to tell it by`,
+              hint: 'Add the name that it reports itself (hostname).',
+            },
+          ],
+    );
+  },
 };
 
 const uniqueClusterAddresses: Rule = {
@@ -160,6 +181,7 @@ export const hostRules: readonly Rule[] = [
   uniqueNames,
   ownNames,
   uniqueAddresses,
+  sharedAddressNeedsName,
   uniqueClusterAddresses,
   loopbackNeedsPrivate,
   hostKeysChecked,

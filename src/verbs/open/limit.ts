@@ -63,18 +63,29 @@ export function refuseMoved(context: Context, { hosts, given }: { hosts: readonl
 const notInFile = (hosts: readonly Host[], given: readonly string[]): string[] =>
   split(given)
     .map(bare)
-    .filter((word) => inFile(hosts, word) === undefined);
+    .filter((word) => inFile(hosts, word).length === 0);
 const split = (given: readonly string[]): string[] => given.flatMap((text) => text.split(',')).map((word) => word.trim());
 const isExcluding = (word: string): boolean => word.startsWith('!');
 const bare = (word: string): string => (isExcluding(word) ? word.slice(1).trim() : word);
-const inFile = (hosts: readonly Host[], word: string): Host | undefined =>
-  hosts.find(({ name, address }) => name === word || address === word);
+/** Several hosts may be behind one address. */
+function inFile(hosts: readonly Host[], word: string): Host[] {
+  const named = hosts.filter(({ name }) => name === word);
+  return named.length > 0 ? named : hosts.filter(({ address }) => address === word);
+}
 
 /** For each word, the host as the cluster file calls it: by name, or by address where it gives no name. What the file says goes before what was noted. `what` begins the error. */
 function hostsNamed({ hosts, nodeNames = {} }: KnownHosts, words: readonly string[], what: string): string[] {
   const names = hosts.map(({ name }) => name);
   const noted = (word: string): Host | undefined => hosts.find(({ named, address }) => !named && nodeNames[address] === word);
-  const found = words.map((word) => (inFile(hosts, word) ?? noted(word))?.name);
+  const found = words.map((word) => {
+    const meant = inFile(hosts, word);
+    if (meant.length < 2) return (meant[0] ?? noted(word))?.name;
+    throw new SlipwayError(`${what}${meant.length} hosts are behind ${word}`, {
+      code: 'HOST_UNKNOWN',
+      category: 'usage',
+      hint: `give one of their names: ${meant.map(({ name }) => name).join(', ')}`,
+    });
+  });
   const unknown = words.filter((_, i) => found[i] === undefined);
   if (unknown.length === 0) return found as string[];
   const guesses = unknown.flatMap((word) => didYouMean(word, names) ?? []);

@@ -27,6 +27,11 @@ describe('--limit', () => {
     expect(() => limit('w-1,!w-1')).toThrow(expect.objectContaining({ message: '--limit: no host is left', code: 'LIMIT_EMPTY' }));
   });
 
+  test('takes no address for one of several hosts behind it', () => {
+    const hosts = clusterOf().hosts.map((host) => ({ ...host, address: '127.0.0.1' }));
+    expect(() => limitTo({ hosts }, ['127.0.0.1'])).toThrow('--limit: 3 hosts are behind 127.0.0.1');
+  });
+
   test('takes the name that a host without one in the file is known by, unless the file gives it to another', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'slipway-limit-'));
     const named = clusterOf();

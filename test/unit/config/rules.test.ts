@@ -43,14 +43,14 @@ const PROBLEMS: [string, string, string[]][] = [
   ],
   [
     'two hosts behind one address and port, but not through the same jump host',
-    fileOf([control(1, ', privateAddress: 10.1.0.1'), control(1, ', privateAddress: 10.1.0.1, ssh: { jump: b }')]),
+    fileOf([control(1, ', privateAddress: 10.1.0.1, name: a'), control(1, ', privateAddress: 10.1.0.1, name: b, ssh: { jump: b }')]),
     [
       '4:76 spec.hosts[1].privateAddress: 10.1.0.1 is also the address of another host (line 3) | Each host needs a private address of its own.',
     ],
   ],
   [
     'two ports of one address without private addresses',
-    fileOf([control(1), control(1, ', name: b, ssh: { port: 2222 }')]),
+    fileOf([control(1, ', name: a'), control(1, ', name: b, ssh: { port: 2222 }')]),
     [
       '4:18 spec.hosts[1].address: 10.0.0.1 is also the address of another host, and nodes need addresses of their own (line 3) | Give each of them the address that it has among the nodes: privateAddress.',
     ],
@@ -876,4 +876,12 @@ test.each([
 ])('a Corefile may have %s', (_, inside, beside) => {
   const corefile = `${beside}\n.:1053 {\n health 0.0.0.0:8080 {\n lameduck 5s\n }\n ready :8181\n ${inside}\n}`;
   expect(warningsOf(spec(`addons: { coredns: { corefile: ${JSON.stringify(corefile)} } }`))).toEqual([]);
+});
+
+test('hosts behind one address need names', () => {
+  const behind = (n: number, more = ''): string =>
+    `{ address: 127.0.0.1, privateAddress: 10.0.0.${n}, ssh: { port: ${n} }, roles: [control-plane, worker]${more} }`;
+  expect(problemsOf(fileOf([behind(1, ', name: a'), behind(2), behind(3, ', name: c')]))).toEqual([
+    expect.stringContaining('spec.hosts[1].address: several hosts are behind 127.0.0.1'),
+  ]);
 });
