@@ -12,7 +12,7 @@ import { stop } from '../src/phases/reset/stop.ts';
 import { unlinkNetwork } from '../src/phases/reset/unlink-network.ts';
 import { refuseChangesToTheRest, refuseMistaken } from '../src/verbs/guards/changes.ts';
 import { refuseNamesOfOthers } from '../src/verbs/guards/impostors.ts';
-import { refuseUnknown, warnOfLastBackup, warnOfLiving } from '../src/verbs/guards/leaving.ts';
+import { refuseEndpoint, refuseUnknown, warnOfLastBackup, warnOfLiving } from '../src/verbs/guards/leaving.ts';
 import { warnOfSkipped } from '../src/verbs/guards/left-out.ts';
 import { refuseLosingQuorum } from '../src/verbs/guards/quorum.ts';
 import { refuseUnknownRestarts } from '../src/verbs/guards/versions.ts';
@@ -27,6 +27,7 @@ export const remove = (removal: Removal): Playbook<Context, OpenCluster> => ({
     refuseMistaken,
     refuseNamesOfOthers,
     refuseChangesToTheRest,
+    refuseEndpoint,
     warnOfSkipped,
     refuseLosingQuorum(removal),
     warnOfLiving(removal),

@@ -1,6 +1,6 @@
 import { SlipwayError } from '../../base/errors.ts';
 import { list } from '../../base/words.ts';
-import { controlPlanes, isEtcdMember, isServer, leasesInEtcd } from '../../components/topology.ts';
+import { API_PORT, controlPlanes, isControlPlane, isEtcdMember, isServer, leasesInEtcd } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { LOCAL_BACKUPS } from '../../config/schema.ts';
 import { plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
@@ -9,6 +9,7 @@ import { listedMembers, type Removal } from '../../phases/remove/removal.ts';
 import { backupsFrom } from '../../view/backups.ts';
 import { knownMembers, quorumOf } from '../../view/members.ts';
 import { registeredNodes, removedNodes } from '../../view/nodes.ts';
+import { runningOn } from '../../view/running.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 
 /** Whether hosts could leave at all. Throws REMOVE_UNSAFE (refused). */
@@ -19,6 +20,26 @@ export function refuseLast(cluster: Cluster, names: readonly string[]): void {
     category: 'refused',
     hint: 'slipway reset gives the whole cluster back; to replace a control plane, join the new one first',
   });
+}
+
+/** Where the endpoint of the API is one control plane itself, all nodes would lose the API with it. Throws REMOVE_UNSAFE (refused). */
+export function refuseEndpoint(context: Context): void {
+  const host = plannedHosts(context).find((one) => isControlPlane(one) && wasRead(context, one) && isEndpoint(context, one));
+  if (host === undefined) return;
+  throw new SlipwayError(`nodes reach the API at ${host.name} alone`, {
+    code: 'REMOVE_UNSAFE',
+    category: 'refused',
+    where: { host: host.name },
+    hint: 'write another spec.api.endpoint to the cluster file, such as node-local, and run slipway apply first',
+  });
+}
+
+/** By the cluster file, where another port is a load balancer of the user's; or still, by the kubelets that were read. */
+function isEndpoint(context: Context, { name, address, privateAddress }: Host): boolean {
+  const { api, hosts } = context.cluster;
+  const own = [name, privateAddress, ...(address.startsWith('127.') ? [] : [address])];
+  if (api.endpoint !== 'node-local' && own.includes(api.endpoint.host)) return api.endpoint.port === API_PORT;
+  return hosts.some((other) => other.name !== name && own.includes(runningOn(context, other.name).endpoint ?? ''));
 }
 
 /** A dead host cannot be asked what the cluster file leaves to it; taken by its address, nothing of it would be removed. Throws REMOVE_UNSAFE (refused). */
