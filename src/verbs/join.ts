@@ -2,6 +2,7 @@ import { join as playbook } from '../../playbooks/join.ts';
 import { isSlipwayError, SlipwayError } from '../base/errors.ts';
 import { list } from '../base/words.ts';
 import { controlPlanes, isEtcdMember, isServer } from '../components/topology.ts';
+import { isIPv4 } from '../config/addresses.ts';
 import type { Host } from '../config/cluster.ts';
 import { addHost, type HostInput } from '../config/edit.ts';
 import { parseCluster } from '../config/parse.ts';
@@ -62,6 +63,7 @@ function inFile({ name, address, roles }: HostInput, hosts: readonly Host[]): Ho
 export function withHost(before: string, { added, file }: { added: HostInput; file: string }): string {
   const { hosts } = parseCluster(before, file).cluster;
   if (inFile(added, hosts)) return before;
+  refuseWithoutPrivate(added, hosts);
   const text = addHost(before, added);
   const { cluster } = parseCluster(text, file);
   // Control planes keep etcd without a word only as long as no line names it.
@@ -70,6 +72,18 @@ export function withHost(before: string, { added, file }: { added: HostInput; fi
   const apart = controlPlanes(cluster).filter((host) => !isEtcdMember(host));
   const stacked = apart.length === 1 && apart[0]!.address === added.address && controlPlanes(cluster).length > 1;
   return stacked ? addHost(before, { ...added, roles: [...(added.roles ?? []), 'etcd'] }) : text;
+}
+
+/** Where all others have an address of their own among the nodes, one that is left out would make it a node in another network. Throws OPTION_INVALID (usage). */
+function refuseWithoutPrivate({ address, privateAddress }: HostInput, hosts: readonly Host[]): void {
+  const isApart = (host: Host): boolean =>
+    isIPv4(host.address) && host.privateAddress !== undefined && host.privateAddress !== host.address;
+  if (privateAddress !== undefined || !hosts.every(isApart)) return;
+  throw new SlipwayError(`all hosts of the cluster file have a privateAddress, and ${address} is given none`, {
+    code: 'OPTION_INVALID',
+    category: 'usage',
+    hint: 'add --private-address with the address that it has among the nodes, be it the same',
+  });
 }
 
 /** The same host, where it keeps etcd without a word as these do. Throws OPTION_INVALID (usage). */

@@ -167,6 +167,7 @@ export const commands: readonly CommandSpec[] = [
     options: [
       { flags: '--address <address>', description: 'a host that is not in the cluster file yet: it is added there' },
       { flags: '--name <name>', description: 'its name; default: its hostname' },
+      { flags: '--private-address <address>', description: 'its address among the nodes, where that is another' },
       { flags: '--role <role>', description: 'its role: worker, control-plane or etcd', many: true },
       ...changing,
     ],

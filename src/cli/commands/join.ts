@@ -38,9 +38,13 @@ export const join: Handler = async ({ args, options: given }, io) => {
 /** The host that the options describe; undefined: those that are named are in the file. Throws OPTION_INVALID (usage). */
 function newHost(args: readonly string[], given: Readonly<Record<string, unknown>>): HostInput | undefined {
   const [address, name, roles] = [given['address'], given['name'], given['role']] as [string?, string?, string[]?];
+  const privateAddress = given['privateAddress'] as string | undefined;
   if (address === undefined) {
-    if (name !== undefined || roles !== undefined)
-      throw usage('--name and --role describe a host that --address adds', 'give --address too, or write them to the cluster file');
+    if (name !== undefined || roles !== undefined || privateAddress !== undefined)
+      throw usage(
+        '--name, --private-address and --role describe a host that --address adds',
+        'give --address too, or write them to the cluster file',
+      );
     return undefined;
   }
   if (args.length > 1 || (args.length === 1 && name !== undefined))
@@ -49,6 +53,7 @@ function newHost(args: readonly string[], given: Readonly<Record<string, unknown
   return {
     ...(named === undefined ? {} : { name: named }),
     address,
+    ...(privateAddress === undefined ? {} : { privateAddress }),
     ...(roles === undefined ? {} : { roles: roles as NonNullable<HostInput['roles']> }),
   };
 }

@@ -31,3 +31,10 @@ test('no host that is added takes etcd from control planes that keep it without 
   expect(adding('control-plane', 'etcd')).toBe(adding('control-plane'));
   expect(() => adding('etcd')).toThrow('--role etcd would take etcd from a');
 });
+
+test('a host is asked for its private address where all others have one', () => {
+  const before = 'spec:\n  hosts:\n    - { name: a, address: 203.0.113.1, privateAddress: 10.0.0.1, roles: [control-plane] }\n';
+  const added = { name: 'b', address: '203.0.113.2' };
+  expect(() => withHost(before, { added, file: 'cluster.yaml' })).toThrow('203.0.113.2 is given none');
+  expect(withHost(before, { added: { ...added, privateAddress: '10.0.0.2' }, file: 'cluster.yaml' })).toContain('privateAddress: 10.0.0.2');
+});
