@@ -52,7 +52,7 @@ export function oneByOne(context: Context): (installation: Installation) => Desi
   return (installation) => {
     const { host, component, inputs, start } = installation;
     if (start === undefined || !turns.includes(host) || !hasGate(context, host, component)) return stepsOf([installation]);
-    if (!serves(context, host, unitOf(component))) return [...inputs, start, gate(context, host, component)];
+    if (!serves(context, host, unitOf(component))) return [...inputs, start, gate(context, installation)];
     const others = turns.slice(0, turns.indexOf(host));
     const turn = {
       needs: shared.get(host)!,
@@ -66,7 +66,7 @@ export function oneByOne(context: Context): (installation: Installation) => Desi
     const change = `${host.name}/${convertsData(context, host, component) ? component.name : 'control-plane'}`;
     const taking = <D extends Desired>(step: D): D => ({ ...waiting(step, turn), lane: 'rollout', change });
     const restart = taking(carriesApi(component) ? { ...start, effect } : start);
-    const last: Desired = { ...gate(context, host, component, trialsOf(context, host, component)), change };
+    const last: Desired = { ...gate(context, installation, trialsOf(context, host, component)), change };
     return [
       ...inputs.map(taking),
       ...(component === etcd
@@ -130,12 +130,13 @@ function isIntact(context: Context, host: Host): boolean {
   return installOn(context, host, ...components).every(({ inputs, start }) => inputs.every((step) => isThere(step, start)));
 }
 
-function mended(context: Context, { host, component, inputs, start }: Installation, turn: Pick<Desired, 'needs' | 'after'>): Desired[] {
+function mended(context: Context, installation: Installation, turn: Pick<Desired, 'needs' | 'after'>): Desired[] {
+  const { host, component, inputs, start } = installation;
   // An API server is restarted with its member of etcd.
   const restarted = component === etcd ? [etcd, kubeApiserver] : [component];
   const files = filesOf(context, host, ...restarted).map(({ id }) => id);
   const restart: UnitStep = { ...waiting(waiting(start!, { needs: files }), turn), lane: 'rollout' };
-  return [...inputs, component === etcd ? withApiServer(context, host, restart) : restart, gate(context, host, component)];
+  return [...inputs, component === etcd ? withApiServer(context, host, restart) : restart, gate(context, installation)];
 }
 
 /**
@@ -185,7 +186,7 @@ function handOver(host: Host, heirs: readonly Host[]): Desired {
 }
 
 /** `trials`: only of a gate that ends a change, where there is a before. */
-function gate(context: Context, host: Host, component: Component, trials: readonly Trial[] = []): Desired {
+function gate(context: Context, { host, component }: Installation, trials: readonly Trial[] = []): Desired {
   const unit = unitStep(host, component);
   const notes = [
     ...(isControlPlane(host) && carriesApi(component) ? [`${CLUSTER} >${KNOWN}`] : []),
