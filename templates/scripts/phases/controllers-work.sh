@@ -16,8 +16,9 @@ END
   [ $s_seen = yes ]
 }
 
-# Before a change, and after it: what did not work before is not asked for. Before, the lease may be passing to another leader.
-s_note_controllers() { ! s_controllers_work 30 || : >"$WORKED"; }
+# Before a change, and after it: what did not work before is not asked for. After restarts of its API server, a leader may watch nothing for up to a minute
+# (client-go, the backoff of tools/cache/reflector.go).
+s_note_controllers() { ! s_controllers_work 70 || : >"$WORKED"; }
 s_controllers_as_before() {
   [ ! -e "$WORKED" ] || s_controllers_work 5 || { echo 'kube-controller-manager.service runs, and no controller of the cluster works any more'; exit 1; }
 }
