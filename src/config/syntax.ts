@@ -100,9 +100,12 @@ function inKubernetes(option: string): RegExp {
   return new RegExp(`^\\s*kubernetes\\b.*\\{[^}]*^\\s*${option}\\s`, 'm');
 }
 
+/** Of a Corefile. */
+export const withoutComments = (text: string): string => text.replaceAll(/#.*$/gm, '');
+
 /** What would keep CoreDNS from serving the cluster with this Corefile; the rest is for CoreDNS to judge. */
 export function corefileComplaint(text: string): { complaint: string; suggestion?: string } | undefined {
-  const lines = text.replaceAll(/#.*$/gm, '');
+  const lines = withoutComments(text);
   if (!lines.includes('{')) return { complaint: 'has no server block', suggestion: 'the whole text, or { file: PATH }' };
   if (lines.split('{').length !== lines.split('}').length) return { complaint: 'has a brace without its other half' };
   if (!/:1053\b[^\n]*\{/.test(lines))

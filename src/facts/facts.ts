@@ -117,3 +117,7 @@ export interface Facts {
    */
   leftovers: readonly { of: string; path: string }[];
 }
+
+/** The first interface that has this address. */
+export const interfaceWith = ({ interfaces }: Facts, wanted: string | undefined): Facts['interfaces'][number] | undefined =>
+  interfaces.find(({ addresses }) => addresses.some(({ address }) => address === wanted));

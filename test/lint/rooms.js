@@ -85,6 +85,7 @@ const pure = [
   /^src\/engine\/(step|phase|plan|order|state|expectation)\.ts$/,
   /^src\/engine\/actions\//,
   /^src\/facts\/os\//,
+  /^src\/facts\/facts\.ts$/,
   /^src\/pki\/(types|status|rotation)\.ts$/,
   /^src\/artifacts\/(types|catalogue|digest|package-names|progress-text)\.ts$/,
 ];

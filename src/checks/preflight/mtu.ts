@@ -1,5 +1,5 @@
 import { isNode } from '../../components/topology.ts';
-import type { Facts } from '../../facts/facts.ts';
+import { interfaceWith, type Facts } from '../../facts/facts.ts';
 import type { Host } from '../../config/cluster.ts';
 import { finding, list, type PreflightCheck } from './preflight.ts';
 
@@ -63,5 +63,5 @@ export const mtu: PreflightCheck = {
 /** Of the interface that flannel will use. */
 export function mtuOf(host: Host, facts: Facts): number | undefined {
   const named = facts.interfaces.find(({ name }) => name === host.interface);
-  return (named ?? facts.interfaces.find(({ addresses }) => addresses.some(({ address }) => address === host.privateAddress)))?.mtu;
+  return (named ?? interfaceWith(facts, host.privateAddress))?.mtu;
 }

@@ -1,7 +1,7 @@
 import { isEtcdMember, isNode } from '../../components/topology.ts';
 import { contains, isIPv4, networkOf } from '../../config/addresses.ts';
 import type { Host } from '../../config/cluster.ts';
-import type { Facts } from '../../facts/facts.ts';
+import { interfaceWith, type Facts } from '../../facts/facts.ts';
 import { finding, isOurs, list, perHost, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
 /** The private address drives the node's address, etcd's and the API's URLs, and flannel alike: it must be the host's own, and lead to the others. */
@@ -51,7 +51,7 @@ function device({ cluster }: PreflightContext, host: Host, facts: Facts): Prefli
     });
   const nodes = new Set(cluster.hosts.flatMap((other) => (other !== host && isNode(other) ? [other.privateAddress] : [])));
   const taken = Object.entries(facts.routesTo).flatMap(([address, way]) => (nodes.has(address) ? [way?.device] : []));
-  const holder = facts.interfaces.find(({ addresses }) => addresses.some(({ address }) => address === host.privateAddress))?.name;
+  const holder = interfaceWith(facts, host.privateAddress)?.name;
   if (holder !== device.name && taken.includes(holder) && !taken.includes(device.name))
     return finding('warning', host.name, {
       what: `pods would be sent to other nodes by ${device.name}, and the host reaches these by ${holder!}`,

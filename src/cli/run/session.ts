@@ -71,17 +71,10 @@ export async function withSession(
   let failure: object | undefined;
   try {
     open = await openCluster({
-      ...{
-        loaded,
-        verb,
-        limit,
-        given: options.limit,
-        file: options.file,
-        skipCheck: options.skipCheck,
-        env: io.env,
-        emit,
-        stop: interrupt.signal,
-      },
+      ...{ loaded, verb, limit, given: options.limit, file: options.file, skipCheck: options.skipCheck },
+      env: io.env,
+      emit,
+      stop: interrupt.signal,
       operator: `${localUser().username}@${hostname()}`,
       prompts: prompts(io, { options, settle: () => renderer.settle() }),
       passphrase: () => askPassphrase('known', { options, io, of: 'state' }),

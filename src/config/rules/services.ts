@@ -1,5 +1,6 @@
 import { contains, dnsAddressIn, isIPv4, isIPv6, rangeOf } from '../addresses.ts';
 import type { Problem } from '../problem.ts';
+import { withoutComments } from '../syntax.ts';
 import type { Rule } from './rule.ts';
 
 const ENDPOINT = ['spec', 'api', 'endpoint', 'host'] as const;
@@ -166,7 +167,7 @@ const within = (inner: string, outer: string): boolean => inner === outer || inn
 const corefileHasDomain: Rule = {
   needs: ['addons.coredns', 'network.clusterDomain'],
   check: ({ addons: { coredns }, network: { clusterDomain } }) => {
-    const text = typeof coredns === 'boolean' || typeof coredns.corefile !== 'string' ? '' : coredns.corefile.replaceAll(/#.*$/gm, '');
+    const text = typeof coredns === 'boolean' || typeof coredns.corefile !== 'string' ? '' : withoutComments(coredns.corefile);
     const directives = [...text.matchAll(/^[ \t]*kubernetes\b([^{\n]*)/gm)].map(([, zones]) => zones!.match(/[^\s"]+/g) ?? ['.']);
     const zones = directives.flat().map((zone) => zone.toLowerCase().replace(/\.$/, ''));
     const isOpen = /\{\$|^\s*(import|rewrite)\b/m.test(text);

@@ -2,7 +2,7 @@ import { API_PORT, controlPlanes, isOfPodNetwork } from '../../components/topolo
 import { contains, has, isIPv4, networkOf, parseAddress, parseNetwork, rangeOf } from '../../config/addresses.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { nodeNameComplaint } from '../../config/syntax.ts';
-import type { Facts } from '../../facts/facts.ts';
+import { interfaceWith, type Facts } from '../../facts/facts.ts';
 
 export interface Normalised {
   /** Hosts have their final name, a private address and an interface, as far as facts tell. */
@@ -152,7 +152,7 @@ interface Place {
  * others are out of reach, uses the one with the private address.
  */
 function interfaceOf(host: Host, { facts, places }: { facts: Facts; places: readonly Place[] }): string | undefined {
-  const own = facts.interfaces.find(({ addresses }) => addresses.some(({ address }) => address === host.privateAddress))?.name;
+  const own = interfaceWith(facts, host.privateAddress)?.name;
   // A node has one route to the pods of each other node, and none of them leads to a node.
   const routes = facts.routes.filter(({ device }) => device === own || !isOfPodNetwork(device));
   // Most hosts have no other way out.
