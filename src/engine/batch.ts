@@ -2,12 +2,12 @@ import { PassThrough, Readable } from 'node:stream';
 import { bug } from '../base/errors.ts';
 import { sh, type Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
-import { INCOMING, receive, type Delivery } from './actions/artefact.ts';
+import { receive, type Delivery } from './actions/artefact.ts';
 import { functionsFor, shellFor } from './actions/index.ts';
 import { piecesOf } from './archives.ts';
 import { wantedDigest } from './plan.ts';
 import { obtaining } from './relay.ts';
-import { KEPT, NEVER, OPT, RECORD, RUN, VAR } from './state.ts';
+import { INCOMING, KEPT, NEVER, OPT, RECORD, RUN, VAR } from './state.ts';
 import type { Content, ScriptAction, Step, WaitAction } from './step.ts';
 
 /** One script for several steps of a host, and what it reads. */

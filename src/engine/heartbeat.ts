@@ -1,5 +1,5 @@
 import { scriptOf } from '../base/scripts.ts';
-import { INCOMING } from './actions/artefact.ts';
+import { INCOMING } from './state.ts';
 
 /** How often the operator tells a script that waits for him that he is still there. */
 export const HEARTBEAT_MS = 15_000;

@@ -6,7 +6,7 @@ import type { Runner, Session } from '../remote/runner.ts';
 import type { Delivery } from './actions/artefact.ts';
 import { piecesOf } from './archives.ts';
 import { HEARING, HEARTBEAT_MS } from './heartbeat.ts';
-import { OPT } from './state.ts';
+import { GIVING, OPT } from './state.ts';
 
 /** How a host gives others what it was sent. */
 export interface GiverIdentity {
@@ -26,9 +26,6 @@ export interface Sharing {
   /** Whether the link from here is slower than those between hosts; default: it is measured. */
   isSlow?: boolean;
 }
-
-/** Where a host keeps what it gives to others, as long as the run wants it to: archives by their digests. */
-const GIVING = `${OPT}/.giving`;
 
 /** How long a host may take to begin giving, and to clean up after it. */
 const OPENING_MS = 20_000;

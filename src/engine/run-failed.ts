@@ -1,8 +1,8 @@
 import { reworded, SlipwayError, SlipwayErrors, isSlipwayError } from '../base/errors.ts';
 import { quote } from '../base/quote.ts';
 import { count } from '../base/words.ts';
-import { INCOMING } from './actions/artefact.ts';
 import type { Failure, Outcome, Unfinished } from './execute.ts';
+import { OPT } from './state.ts';
 import type { Action } from './step.ts';
 
 /** What of a failed step's output is worth showing, what it points to, and the code of what it is, where it is known. */
@@ -109,6 +109,6 @@ function placeOf(action: Action, lines: readonly string[]): string | undefined {
   const words = lines.map((line) => line.slice(0, line.search(FULL))).join('\n');
   const named = [...words.matchAll(/(?:^|[\s"'`:=(])(\/[\w.+@-]+(?:\/[\w.+@-]+)*)/g)].at(-1)?.[1];
   if (named !== undefined) return named;
-  if (action.kind === 'artefact') return INCOMING.replace(/\/[^/]+$/, '');
+  if (action.kind === 'artefact') return OPT;
   return 'path' in action ? action.path : undefined;
 }

@@ -62,6 +62,10 @@ const WANTS = '/etc/systemd/system/multi-user.target.wants';
 
 /** Where deliveries live on a host. */
 export const OPT = '/opt/slipway';
+/** What has arrived but is not complete. */
+export const INCOMING = `${OPT}/.incoming`;
+/** Where a host keeps what it gives to others, as long as the run wants it to: archives by their digests. */
+export const GIVING = `${OPT}/.giving`;
 /** Where we remember what we did to a host. */
 export const VAR = '/var/lib/slipway';
 /** Where a change keeps what it replaces, until it ends. */

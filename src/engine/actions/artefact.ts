@@ -1,5 +1,4 @@
 import { sh, type Shell } from '../../base/quote.ts';
-import { OPT } from '../state.ts';
 import type { ArtefactAction } from '../step.ts';
 import type { Kind } from './action.ts';
 
@@ -15,9 +14,6 @@ export const artefact: Kind<ArtefactAction> = {
     throw new Error('artefacts are received by a script of their own');
   },
 };
-
-/** What has arrived but is not complete; nothing in it outlives the run. */
-export const INCOMING = `${OPT}/.incoming`;
 
 export interface Delivery {
   name: string;

@@ -7,9 +7,8 @@
 # openssl, where it is, uses what the processor has for digests: it takes an eighth of sha256sum's time. All of it is done with the time that others leave: the
 # host may be serving, and where it is new, its package manager and its API server take longest.
 #
-# OPT is where deliveries live, and INCOMING where they wait.
+# OPT is where deliveries live, and INCOMING where they wait: lock.sh has emptied it.
 
-rm -rf "$INCOMING"
 s_receive() {
   s_place=$OPT/$4/$5 s_incoming=$INCOMING/$4-$5 s_checked=''
   own "$s_place"; mkdir -p "$s_incoming"
@@ -29,14 +28,15 @@ s_unpack() {
   mkdir new
   # GNU tar copies 10 KiB at a time unless it is told otherwise; others do not hear it.
   nice $9 .archive | TAR_OPTIONS=-b512 nice tar -xf - -C new --no-same-owner
+  # Not after the rename: from then on it counts as delivered, and no later run may have anything to do here.
+  rm .archive
   { echo digest "$8"; find new -type f -printf '%s %T@ %P\n'; } >.manifest.new
   mv .manifest.new new/.manifest
   chmod 0755 new
   # Otherwise a loss of power leaves the name, and a part of the bytes.
   find new ! -type l -exec $s_sync {} +
   mkdir -p "$OPT/$4"
-  rm -rf "$s_place.old"
-  [ ! -e "$s_place" ] || mv -T "$s_place" "$s_place.old"
+  [ ! -e "$s_place" ] || mv -T "$s_place" old
   mv -T new "$s_place"
-  rm -rf "$s_place.old" "$s_incoming"
+  rm -rf "$s_incoming"
 }

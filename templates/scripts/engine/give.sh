@@ -21,7 +21,6 @@ s_clean() {
 }
 trap s_clean EXIT
 trap 'exit 143' HUP INT TERM PIPE
-rm -rf "$GIVING"
 mkdir -p "$GIVING/files" && cd "$GIVING/files" || exit 1
 (umask 077; printf '%s\n' "$CERTIFICATE" "$KEY" >../identity)
 chown 65534:65534 ../identity

@@ -3,7 +3,8 @@
 # managers are waited for, ten minutes at most (then it prints `busy`): meanwhile it prints `silent` or `waiting` again and again, and goes on when that is
 # answered (else it prints `lapsed`). The line `stop` has the run's scripts begin no further step.
 #
-# `s_stamp`, which prints the stamp, is defined ahead of it. ID is the run, and HOLDER says whose it is, for people. RUN and VAR are our directories.
+# `s_stamp`, which prints the stamp, is defined ahead of it. ID is the run, and HOLDER says whose it is, for people. RUN and VAR are our directories;
+# INCOMING and GIVING have the archives of one run, and are emptied of what a lost one has left.
 
 umask 077
 mkdir -p "$RUN/running" "$VAR/before" || exit 1
@@ -47,7 +48,7 @@ flock -w 5 8 || {
   done
 }
 exec 8>&-
-rm -f "$RUN"/running/* "$RUN"/input.* "$RUN/stop"
+rm -rf "$RUN"/running/* "$RUN"/input.* "$RUN/stop" "$INCOMING" "$GIVING"
 
 printf 'locked %s\n' "$(s_stamp)"
 while word=$(s_next_word); do

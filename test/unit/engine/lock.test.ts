@@ -6,9 +6,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { INCOMING } from '../../../src/engine/actions/artefact.ts';
 import { takeLock } from '../../../src/engine/lock.ts';
-import { RUN, VAR } from '../../../src/engine/state.ts';
+import { OPT, RUN, VAR } from '../../../src/engine/state.ts';
 import type { RunResult, Runner } from '../../../src/remote/runner.ts';
 
 let root: string;
@@ -26,7 +25,7 @@ afterEach(() => {
 const runner = {
   host: 'h',
   open(script: string, { onLine }: { onLine: (line: string) => void }) {
-    const moved = script.replaceAll(RUN, join(root, 'run')).replaceAll(VAR, join(root, 'var')).replaceAll(INCOMING, join(root, 'incoming'));
+    const moved = script.replaceAll(RUN, join(root, 'run')).replaceAll(VAR, join(root, 'var')).replaceAll(OPT, join(root, 'opt'));
     const child = spawn('sh', ['-c', moved.replace(/^GIVE_UP=.*/gm, 'GIVE_UP=0.1').replace('flock -w 5', 'flock -n')]);
     child.stdin.on('error', () => {});
     createInterface({ input: child.stdout }).on('line', onLine);
@@ -67,10 +66,9 @@ test('spares a package manager, and a process of somebody else that has the numb
 });
 
 test('is kept without heartbeats while an archive arrives, and lapses when that has stopped', async () => {
-  const archive = join(root, 'incoming/kubelet-1/.archive');
-  mkdirSync(join(archive, '..'), { recursive: true });
-  writeFileSync(archive, 'some');
-  const lock = await takeLock(runner, info);
+  const archive = join(root, 'opt/.incoming/kubelet-1/.archive');
+  const receiving = edited((script) => script.replace("printf 'locked", `install -D /dev/null ${archive}; $&`));
+  const lock = await takeLock(receiving, info);
   const isHeld = (): boolean => existsSync(join(root, 'run/token'));
   // Five times its patience.
   await delay(500);

@@ -1,0 +1,111 @@
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join, relative } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { sha256Of } from '../../../src/base/digest.ts';
+import { deliveryBatch } from '../../../src/engine/batch.ts';
+import { takeLock } from '../../../src/engine/lock.ts';
+import { stepId, type Step } from '../../../src/engine/step.ts';
+import { shellHost, type ShellHost } from '../../helpers/shell-host.ts';
+
+const artefact = { name: 'tool', version: '1', digest: 'd'.repeat(64) };
+const step: Step = {
+  id: stepId('h', 'deliver', 'tool'),
+  host: 'h',
+  phase: 'deliver',
+  summary: 'deliver tool 1',
+  reason: 'missing',
+  action: { kind: 'artefact', ...artefact },
+  needs: [],
+  lane: 'delivery',
+};
+const DELIVERED = ['tool/1/.manifest', 'tool/1/tool'];
+
+let root: string;
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'slipway-delivery-'));
+  put(join(root, 'tool'), 'new');
+  execFileSync('tar', ['-czf', 'archive', 'tool'], { cwd: root });
+});
+afterEach(() => rmSync(root, { recursive: true }));
+
+function put(path: string, text: string): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text, { mode: 0o755 });
+}
+
+function filesOn(host: ShellHost): string[] {
+  const opt = join(host.root, 'opt');
+  const files = readdirSync(opt, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+  return files.map(({ parentPath, name }) => relative(opt, join(parentPath, name))).sort();
+}
+
+const lockOf = (host: ShellHost) => takeLock(host, { run: 'r', operator: 'o@m', verb: 'apply', since: '2026-01-01T00:00:00Z' });
+
+/** Gives back what the script said. `ahead`: shell text that it begins with. */
+async function deliver(host: ShellHost, { ahead = '', sha256 }: { ahead?: string; sha256?: string } = {}): Promise<string> {
+  const path = join(root, 'archive');
+  const bytes = readFileSync(path);
+  const archive = { ...artefact, path, size: bytes.length, sha256: sha256 ?? sha256Of(bytes), compression: 'gzip' } as const;
+  const { script, stdin } = deliveryBatch([step], [archive], { run: 'r', token: 't', bytes: async () => undefined, onSent: () => {} });
+  const lock = await lockOf(host);
+  const { stdout } = await host.run(ahead + script, { stdin });
+  await lock.release();
+  return stdout;
+}
+
+/** Hosts on which a delivery was killed: one for each command that makes, gives or removes a name, right after it. */
+async function* killedAtEachPoint(before: (host: ShellHost) => void = () => {}): AsyncGenerator<ShellHost> {
+  for (let point = 1; ; point++) {
+    const host = shellHost(`h-${point}`, { root });
+    before(host);
+    const count = join(host.root, 'count');
+    const ahead = ['mkdir', 'mv', 'rm']
+      .map((name) => `${name}() { command ${name} "$@"; echo >>${count}; [ "$(wc -l <${count})" != ${point} ] || kill -KILL 0; }\n`)
+      .join('');
+    mkdirSync(join(host.root, 'opt'), { recursive: true });
+    if ((await deliver(host, { ahead })).includes('@t done 0')) return expect(point).toBeGreaterThan(5);
+    yield host;
+  }
+}
+
+const isDelivered = (host: ShellHost): boolean => existsSync(join(host.root, 'opt/tool/1/.manifest'));
+
+test('killed at any point, it is either due again or has left nothing but what it brought', async () => {
+  for await (const host of killedAtEachPoint()) {
+    if (!isDelivered(host)) await deliver(host);
+    expect(filesOn(host)).toEqual(DELIVERED);
+  }
+});
+
+test('what it replaced when it was killed goes with the next run, whatever that does', async () => {
+  for await (const host of killedAtEachPoint((each) => put(join(each.root, 'opt/tool/1/tool'), 'damaged'))) {
+    await (isDelivered(host) ? (await lockOf(host)).release() : deliver(host));
+    expect(filesOn(host)).toEqual(DELIVERED);
+    expect(readFileSync(join(host.root, 'opt/tool/1/tool'), 'utf8')).toBe('new');
+  }
+});
+
+test('so does a part of what nobody wants any more, and what a host gave to others when it lost its power', async () => {
+  const host = shellHost('h', { root });
+  for (const path of ['.incoming/tool-2/.archive', '.giving/identity', '.giving/files/0', ...DELIVERED])
+    put(join(host.root, 'opt', path), '');
+  await (await lockOf(host)).release();
+  expect(filesOn(host)).toEqual(DELIVERED);
+});
+
+test('a run that finds the host locked takes nothing away from the one at work', async () => {
+  const host = shellHost('h', { root });
+  const lock = await lockOf(host);
+  put(join(host.root, 'opt/.incoming/tool-1/.archive'), '');
+  await expect(lockOf(host)).rejects.toMatchObject({ code: 'LOCKED' });
+  expect(filesOn(host)).toEqual(['.incoming/tool-1/.archive']);
+  await lock.release();
+});
+
+test('of bytes with another digest nothing stays', async () => {
+  const host = shellHost('h', { root });
+  expect(await deliver(host, { sha256: '0'.repeat(64) })).toContain('the bytes that arrived are not the ones that were sent\n@t failed 0');
+  expect(filesOn(host)).toEqual([]);
+});
