@@ -22,12 +22,19 @@ export interface ContainerOptions {
   binds: readonly string[];
 }
 
+/**
+ * Nanoseconds by which a host's timers may be late: PR_SET_TIMERSLACK(2const), which all its processes inherit. Every Go program at work has a thread that
+ * wakes each 20 µs (sysmon in runtime/proc.go), and hosts share few processors: without it a cluster takes an eighth more of them (measured).
+ */
+const TIMER_SLACK = 4_000_000;
+
 /** A host that is a container: systemd-nspawn over its layers. /var is a plain directory, because containerd's overlays do not stack on an overlay. */
 export function containerPower(options: ContainerOptions): Power {
   const { layers: lower, directory } = options;
   const layers = `lowerdir=${lower.join(':')},upperdir=${directory}/upper,workdir=${directory}/work`;
   return {
-    prepare: `mkdir -p /run/systemd/nspawn
+    prepare: `echo ${TIMER_SLACK} >/proc/self/timerslack_ns || true
+mkdir -p /run/systemd/nspawn
 mount -t tmpfs -o mode=0755 tmpfs /run/systemd/nspawn
 ${sh`mount -t overlay overlay -o ${layers} ${`${directory}/root`}`}`,
     // The link of the start before may outlive it for a moment.
