@@ -10,6 +10,7 @@ import { asFarAsKnown, declarations } from '../components/declare.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Gathered } from '../engine/pipeline.ts';
 import type { Context } from '../phases/context/context.ts';
+import { knownName, nodeOf } from '../phases/context/known-nodes.ts';
 import { backupsFrom } from '../view/backups.ts';
 import { hasLostData } from '../view/members.ts';
 import { registeredNodes, type Node } from '../view/nodes.ts';
@@ -245,14 +246,15 @@ export function everythingOf({ context }: Gathered<Context>, debts: readonly (De
     hosts: cluster.hosts.map((host, i) => {
       const owed = debts[i];
       const error = unread.find((one) => one.host.name === host.name)?.error;
-      // A node is not found under the address of a host that could not be asked for its name.
-      const told = nodes !== undefined && (error === undefined || host.named);
+      const node = nodeOf(context, host);
+      // A host that could not be asked for its name may be a node under one that nobody here knows.
+      const told = nodes !== undefined && (error === undefined || knownName(context, host) !== undefined);
       return {
         name: host.name,
         address: host.address,
         roles: host.roles,
-        node: told ? readiness(nodes.get(host.name)) : ('Unknown' as const),
-        version: nodes?.get(host.name)?.version,
+        node: told ? readiness(node) : ('Unknown' as const),
+        version: node?.version,
         ...(error === undefined ? ownStatus(context, host) : notRead),
         ...(owed === undefined ? {} : { owed }),
         ...(error === undefined

@@ -50,10 +50,21 @@ describe('the status of a cluster with a host that could not be read', () => {
     expect(other).not.toHaveProperty('error');
   });
 
+  /** Of w-2, which has no name in the cluster file, and this address. */
+  function namelessAt(address: string): HostStatus {
+    const context = unreadable(['w-2'], { nodes });
+    const host = { ...context.unread![0]!.host, name: address, address, privateAddress: address, named: false };
+    const cluster = { ...context.cluster, hosts: context.cluster.hosts.with(-1, host) };
+    return status({ ...context, cluster, unread: [{ host, error }] })[address]!;
+  }
+
+  test('finds the node of one without a name by what the state directory knows of its address', () => {
+    expect(namelessAt(contextOf().cluster.hosts.at(-1)!.address)).toMatchObject({ node: 'Ready', version: 'v1.36.3' });
+  });
+
   test('claims no absent node where nobody told of nodes, or the host’s name is not known', () => {
     expect(Object.values(status(unreadable(['cp-1']))).map(({ node }) => node)).toEqual(['Unknown', 'Unknown', 'Unknown']);
-    const nameless = status(unreadable(['w-1'], { nodes, as: (host) => ({ ...host, name: 'w-1', named: false }) }));
-    expect(nameless['w-1']!.node).toBe('Unknown');
+    expect(namelessAt('10.0.0.99').node).toBe('Unknown');
     expect(status(unreadable(['w-1'], { nodes: 'ready cp-1 True' }))['w-1']!.node).toBe('absent');
   });
 
