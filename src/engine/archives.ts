@@ -1,20 +1,7 @@
-import { readFile } from 'node:fs/promises';
+import { createReadStream } from 'node:fs';
 
-/** Bytes that are sent at once: progress is told so often. */
-const PIECE = 1 << 20;
+/** Bytes that are read and sent at once: so few that they are gone before the collector takes them for something that stays (see collectSent). */
+const PIECE = 128 << 10;
 
-/** By path: what is being sent, and to how many hosts. */
-const readings = new Map<string, { bytes: Promise<Buffer>; readers: number }>();
-
-/** The bytes of an archive, piece by piece. Hosts that are sent it at the same time share one reading. */
-export async function* piecesOf(path: string): AsyncGenerator<Buffer> {
-  const reading = readings.get(path) ?? { bytes: readFile(path), readers: 0 };
-  readings.set(path, reading);
-  reading.readers++;
-  try {
-    const bytes = await reading.bytes;
-    for (let at = 0; at < bytes.length; at += PIECE) yield bytes.subarray(at, at + PIECE);
-  } finally {
-    if (--reading.readers === 0) readings.delete(path);
-  }
-}
+/** The bytes of an archive, piece by piece. Hosts share the kernel's copy of it: one in this program costs more to collect than to read again. */
+export const piecesOf = (path: string): AsyncIterable<Buffer> => createReadStream(path, { highWaterMark: PIECE });

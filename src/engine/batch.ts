@@ -110,7 +110,7 @@ export function deliveryBatch(
   }
   text += '\nwait\n';
   if (giversAuthority !== undefined) {
-    const conversation = new PassThrough({ highWaterMark: 1 << 20 });
+    const conversation = new PassThrough();
     // A script may end before it has read all that it wanted.
     conversation.on('error', () => {});
     return { script: text, stdin: conversation, conversation };

@@ -39,7 +39,7 @@ const MOST_FAILURES = 2;
 /** Givers that have failed a host, after which it asks nobody; and hosts that a giver has failed, after which nobody asks him. */
 const MOST_PEERS = 3;
 
-/** A link is slow when it does not take so many bytes within so many milliseconds: buffers on the way swallow half of them. */
+/** A link is slow when it does not take so many bytes within so many milliseconds: buffers on the way swallow some of them. */
 const measured = { bytes: 16 << 20, ms: 500 };
 
 /** The functions by which a host takes an archive: the next bytes of its input, or what it is told by whom others vouch for. */

@@ -2,6 +2,7 @@ import { constants } from 'node:os';
 import { Readable } from 'node:stream';
 import { messageOf, type SlipwayError } from '../base/errors.ts';
 import { remoteError } from './errors.ts';
+import { collectSent } from './garbage.ts';
 import { lineSplitter, outputBudget, outputLimit, textCollector } from './output.ts';
 import type { RunnerStats, RunOptions, RunResult } from './runner.ts';
 import { markedOutput, outputEnd, scriptInput, type OutputEnd, type Started } from './script.ts';
@@ -169,6 +170,7 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
   input.on('data', (chunk: Buffer) => {
     active = performance.now();
     stats.bytesSent += chunk.length;
+    collectSent(chunk.length);
   });
   input.pipe(channel);
   void closed.fired.then(() => {
