@@ -9,7 +9,7 @@ import { OPERATOR, type Step } from '../../src/engine/step.ts';
 import { ENDPOINT_PROBE } from '../../src/phases/api-endpoint.ts';
 import type { Context } from '../../src/phases/context/context.ts';
 
-/** Every host as the plan leaves it, where everything was issued and fetched. */
+/** Every host as the plan leaves it, where everything was issued and fetched. The suite lab/install holds it against real hosts. */
 export function installedStates(known: Context): Record<string, HostState> {
   const issued = Object.fromEntries(
     known.cluster.hosts.map((host) => [

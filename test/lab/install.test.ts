@@ -7,8 +7,13 @@ import { packageRoot } from '../../src/base/package-root.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../src/config/schema.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { ETCDCTL, LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
+import { loadCluster } from '../../src/config/load.ts';
+import type { Context } from '../../src/phases/context/context.ts';
+import { openCluster } from '../../src/verbs/open/cluster.ts';
+import { planning } from '../../src/verbs/planning.ts';
 import { hardeningOfControlPlane, hardeningOfWorker } from '../helpers/hardening.ts';
 import { well } from '../helpers/installed-lab.ts';
+import { installedStates } from '../helpers/installed-states.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { openPorts } from '../helpers/open-ports.ts';
 import { gateStartedPods } from '../helpers/scenarios.ts';
@@ -90,6 +95,19 @@ describe('a six-line cluster file on three fresh hosts', () => {
     expect(await lab.everywhere(FINGERPRINT)).toEqual(before);
     const { exitCode } = await lab.slipway('plan', '--detailed-exitcode');
     expect(exitCode).toBe(0);
+  });
+
+  test('has hosts that are as unit tests take installed ones to be', async () => {
+    const context = await contextOf(lab);
+    const believed = installedStates(context);
+    for (const [host, found] of Object.entries(context.states)) {
+      const { commands, users, probes, recorded, ...rest } = believed[host]!;
+      // These hosts come with it.
+      const { [`${host}/deliver-artifacts/package-iptables`]: _, ...done } = recorded;
+      expect(found).toMatchObject({ ...rest, recorded: done, commands: expect.arrayContaining([...commands]), users });
+      for (const [name, text] of Object.entries(probes))
+        expect(found.probes[name]?.split('\n')).toEqual(expect.arrayContaining(text.split('\n').filter((line) => line !== '')));
+    }
   });
 
   test('refuses a plan that was saved when all was still to be done; one that was saved since is that of now', async () => {
@@ -418,6 +436,20 @@ journalctl -q --no-pager -o cat -u etcd-defrag.service -t defrag; rm /run/value`
     expect(stderr).toContain('Nothing to change');
   });
 });
+
+/** What `apply` would plan from. */
+async function contextOf({ directory }: TestLab): Promise<Context> {
+  const file = join(directory, 'cluster.yaml');
+  const open = await openCluster({
+    ...{ file, loaded: await loadCluster(file), verb: 'plan', env: process.env, operator: 'test' },
+    ...{ emit: () => {}, stop: new AbortController().signal, passphrase: async () => '' },
+  });
+  try {
+    return (await planning(open, {}).gather()).context;
+  } finally {
+    await open.close();
+  }
+}
 
 /** kubectl as it was delivered, on this machine. */
 async function kubectlOf(lab: TestLab): Promise<string> {
