@@ -28,35 +28,44 @@ export function addHost(text: string, hostInput: HostInput): string {
 }
 
 /**
- * The text of a cluster file without the host of this name (or, when it has no name, address); comments around it stay. Throws SlipwayError
- * HOST_UNKNOWN, LAST_HOST or CLUSTER_FILE_NOT_EDITABLE (usage).
+ * The text of a cluster file without the hosts of these names or addresses; comments around them stay. All go in one cut: the file may be long, and one of
+ * them may refer to another. Throws SlipwayError HOST_UNKNOWN, LAST_HOST or CLUSTER_FILE_NOT_EDITABLE (usage).
  */
-export function removeHost(text: string, name: string): string {
+export function removeHosts(text: string, names: readonly string[]): string {
   const { document, list, value } = open(text);
   const hosts = hostsOf(value);
-  const names = hosts.map((host) => String(valueAt(host, ['name']) ?? valueAt(host, ['address'])));
-  const byName = names.indexOf(name);
-  const index = byName >= 0 ? byName : hosts.findIndex((host) => valueAt(host, ['address']) === name);
-  if (index < 0) {
-    const guess = didYouMean(name, names);
-    const hint = guess === undefined ? `Hosts in the file: ${names.join(', ')}.` : `Did you mean ${guess}?`;
-    throw new SlipwayError(`The cluster file has no host ${name}`, { code: 'HOST_UNKNOWN', category: 'usage', hint });
-  }
-  if (hosts.length === 1) {
-    throw new SlipwayError(`${name} is the only host in the cluster file`, {
+  const leaving = new Set(names.map(placeAmong(hosts)));
+  const stays = (_: unknown, index: number): boolean => !leaving.has(index);
+  const expected = hosts.filter(stays);
+  if (expected.length === 0) {
+    throw new SlipwayError(`The cluster file has no host but ${names.join(', ')}`, {
       code: 'LAST_HOST',
       category: 'usage',
       hint: 'slipway reset gives all hosts back.',
     });
   }
-  const expected = hosts.filter((_, i) => i !== index);
-  const [from, to] = list.flow === true ? flowEntry(list, index) : blockEntry(text, list, index);
-  if (from < to) {
-    const edited = splice(text, [from, to], '');
-    if (isAsMeant(edited, value, expected)) return edited;
-  }
-  list.delete(index);
+  const last = hosts.findLastIndex(stays);
+  // From the end, so that what is still to be cut stays where it is.
+  const edited = [...leaving]
+    .sort((a, b) => b - a)
+    .map((index) => (list.flow === true ? flowEntry(list, index, last) : blockEntry(text, list, index)))
+    .reduce((rest, entry) => splice(rest, entry, ''), text);
+  if (isAsMeant(edited, value, expected)) return edited;
+  list.items = list.items.filter(stays);
   return rewritten(document, value, expected);
+}
+
+/** Where the host of a name or an address stands in the list. Throws HOST_UNKNOWN (usage). */
+function placeAmong(hosts: readonly unknown[]): (name: string) => number {
+  const names = hosts.map((host) => String(valueAt(host, ['name']) ?? valueAt(host, ['address'])));
+  return (name) => {
+    const byName = names.indexOf(name);
+    const index = byName >= 0 ? byName : hosts.findIndex((host) => valueAt(host, ['address']) === name);
+    if (index >= 0) return index;
+    const guess = didYouMean(name, names);
+    const hint = guess === undefined ? `Hosts in the file: ${names.join(', ')}.` : `Did you mean ${guess}?`;
+    throw new SlipwayError(`The cluster file has no host ${name}`, { code: 'HOST_UNKNOWN', category: 'usage', hint });
+  };
 }
 
 /**
@@ -160,13 +169,13 @@ function blockEntry(text: string, list: YAMLSeq, index: number): [number, number
   return [text.lastIndexOf('\n', item.range[0] - 1) + 1, lineEnd(text, item.range[1])];
 }
 
-/** From where to where an entry of a list in brackets goes, with one comma. */
-function flowEntry(list: YAMLSeq, index: number): [number, number] {
+/** From where to where an entry of a list in brackets goes, with the comma on the side of the last one that stays. */
+function flowEntry(list: YAMLSeq, index: number, last: number): [number, number] {
   const [before, item, after] = [list.items[index - 1], list.items[index], list.items[index + 1]].map((node) =>
     isNode(node) ? node.range : undefined,
   );
   if (!item) return [0, 0];
-  if (after) return [item[0], after[0]];
+  if (after && index < last) return [item[0], after[0]];
   return before ? [before[1], item[1]] : [0, 0];
 }
 

@@ -1,6 +1,6 @@
 import { remove as playbook } from '../../playbooks/remove.ts';
 import { isSlipwayError, reworded } from '../base/errors.ts';
-import { removeHost } from '../config/edit.ts';
+import { removeHosts } from '../config/edit.ts';
 import { readDiffs } from '../engine/current.ts';
 import type { Finish } from '../engine/pipeline.ts';
 import type { Removal } from '../phases/remove/removal.ts';
@@ -30,7 +30,7 @@ export async function remove(open: OpenCluster, { removal, confirm }: RemoveOpti
     confirm: async (plan, { context }) => confirm({ plan, context, diffs: await readDiffs(plan, open.runner) }),
   };
   // An apply must not bring them back.
-  const edit = (text: string): string => names.reduce(removeHost, text);
+  const edit = (text: string): string => removeHosts(text, names);
   return carryOut(open, noting(pipeline, file, edit), { pays: true });
 }
 

@@ -1,4 +1,5 @@
 import { isSlipwayError } from '../base/errors.ts';
+import { oncePerText } from '../base/once.ts';
 import { explainUnits } from '../checks/verify/unit-log.ts';
 import { readClusterFile } from '../config/load.ts';
 import { writeClusterFile } from '../config/replace.ts';
@@ -106,12 +107,15 @@ export type Edit = (text: string) => string;
  * The same pipeline, which in the end notes in the cluster file what is so then, and keeps what others have written there meanwhile; that it can is tried
  * before anybody agrees.
  */
-export const noting = (pipeline: VerbPipeline, file: string, edit: Edit): VerbPipeline => ({
-  ...pipeline,
-  confirm: async (plan, gathered) => {
-    await refuseUnwritable(file);
-    edit(await readClusterFile(file));
-    return pipeline.confirm(plan, gathered);
-  },
-  record: async () => writeClusterFile(file, edit(await readClusterFile(file))),
-});
+export function noting(pipeline: VerbPipeline, file: string, edit: Edit): VerbPipeline {
+  const edited = oncePerText(edit);
+  return {
+    ...pipeline,
+    confirm: async (plan, gathered) => {
+      await refuseUnwritable(file);
+      edited(await readClusterFile(file));
+      return pipeline.confirm(plan, gathered);
+    },
+    record: async () => writeClusterFile(file, edited(await readClusterFile(file))),
+  };
+}

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { addHost, removeHost, setField } from '../../../src/config/edit.ts';
+import { addHost, removeHosts, setField } from '../../../src/config/edit.ts';
 import { parseCluster } from '../../../src/config/parse.ts';
 
 const FLOW = `# top
@@ -67,36 +67,53 @@ describe('adding a host', () => {
 
 describe('removing a host', () => {
   test('takes out its line and leaves every other byte alone', () => {
-    expect(removeHost(FLOW, 'b')).toBe(FLOW.replace('    - { name: b, address: 10.0.0.2 }   # two\n', ''));
-    expect(removeHost(FLOW, '10.0.0.1')).toBe(FLOW.replace('    - { address: 10.0.0.1,   roles: [control-plane] }  # keep\n', ''));
+    expect(removeHosts(FLOW, ['b'])).toBe(FLOW.replace('    - { name: b, address: 10.0.0.2 }   # two\n', ''));
+    expect(removeHosts(FLOW, ['10.0.0.1'])).toBe(FLOW.replace('    - { address: 10.0.0.1,   roles: [control-plane] }  # keep\n', ''));
   });
   test('takes out all of its lines, but no comment above it', () => {
-    expect(removeHost(BLOCK, 'b')).toBe(BLOCK.replace(/ {2}- name: b[\s\S]*a: b\n/, ''));
+    expect(removeHosts(BLOCK, ['b'])).toBe(BLOCK.replace(/ {2}- name: b[\s\S]*a: b\n/, ''));
   });
   test('works in a list in brackets, first and last', () => {
-    expect(removeHost(BRACKETS, 'b')).toBe(BRACKETS.replace(', {name: b, address: 10.0.0.2}', ''));
-    expect(removeHost(BRACKETS, '10.0.0.1')).toBe(BRACKETS.replace('{address: 10.0.0.1,   roles: [control-plane]}, ', ''));
+    expect(removeHosts(BRACKETS, ['b'])).toBe(BRACKETS.replace(', {name: b, address: 10.0.0.2}', ''));
+    expect(removeHosts(BRACKETS, ['10.0.0.1'])).toBe(BRACKETS.replace('{address: 10.0.0.1,   roles: [control-plane]}, ', ''));
   });
   test('finds a named host by its address too', () => {
-    expect(removeHost(FLOW, '10.0.0.2')).toBe(removeHost(FLOW, 'b'));
+    expect(removeHosts(FLOW, ['10.0.0.2'])).toBe(removeHosts(FLOW, ['b']));
   });
   test('undoes adding', () => {
-    for (const text of [FLOW, BLOCK, BRACKETS]) expect(removeHost(addHost(text, host), 'w-3')).toBe(text);
+    for (const text of [FLOW, BLOCK, BRACKETS]) expect(removeHosts(addHost(text, host), ['w-3'])).toBe(text);
   });
   test('that is not there is HOST_UNKNOWN with a suggestion', () => {
-    expect(() => removeHost(FLOW.replace('name: b', 'name: worker-1'), 'worker1')).toThrow(
+    expect(() => removeHosts(FLOW.replace('name: b', 'name: worker-1'), ['worker1'])).toThrow(
       expect.objectContaining({ code: 'HOST_UNKNOWN', hint: 'Did you mean worker-1?' }),
     );
-    expect(() => removeHost(FLOW, 'zzz')).toThrow(
+    expect(() => removeHosts(FLOW, ['zzz'])).toThrow(
       expect.objectContaining({ code: 'HOST_UNKNOWN', hint: 'Hosts in the file: 10.0.0.1, b.' }),
     );
   });
-  test('that is the only one is LAST_HOST', () => {
-    expect(() => removeHost(removeHost(FLOW, 'b'), '10.0.0.1')).toThrow(expect.objectContaining({ code: 'LAST_HOST' }));
+  test('so that none is left is LAST_HOST', () => {
+    expect(() => removeHosts(FLOW, ['b', '10.0.0.1'])).toThrow(expect.objectContaining({ code: 'LAST_HOST' }));
   });
   test('whose anchor others use is refused, not guessed', () => {
     const text = 'spec:\n  hosts:\n    - &a { address: 10.0.0.1, roles: [control-plane] }\n    - { <<: *a, address: 10.0.0.2 }\n';
-    expect(() => removeHost(text, '10.0.0.1')).toThrow(expect.objectContaining({ code: 'CLUSTER_FILE_NOT_EDITABLE' }));
+    expect(() => removeHosts(text, ['10.0.0.1'])).toThrow(expect.objectContaining({ code: 'CLUSTER_FILE_NOT_EDITABLE' }));
+  });
+});
+
+describe('removing several hosts', () => {
+  const all = [...'abcd'];
+  const manners: Record<string, (names: string[]) => string> = {
+    lines: (names) => `spec:\n  hosts:\n${names.map((name) => `  - {name:   ${name}} # ${name}\n`).join('')}# end\n`,
+    blocks: (names) => `spec:\n  hosts:\n${names.map((name) => `  - name:   ${name}\n    roles: [worker]\n`).join('')}`,
+    brackets: (names) => `spec:\n  hosts: [${names.map((name) => `{name:   ${name}}`).join(', ')}]\n`,
+  };
+  test.each(Object.entries(manners))('from %s leaves every other byte alone, whichever they are', (_, file) => {
+    for (const names of ['ab', 'ca', 'ad', 'bc', 'db', 'cd', 'abc', 'dba', 'acd', 'cbd', 'bb'])
+      expect(removeHosts(file(all), [...names])).toBe(file(all.filter((name) => !names.includes(name))));
+  });
+  test('takes an anchor along with all who refer to it', () => {
+    const rest = 'spec:\n  hosts:\n    - { name: a }\n';
+    expect(removeHosts(`${rest}    - &rack { name: b }\n    - { <<: *rack, name: c }\n`, ['b', 'c'])).toBe(rest);
   });
 });
 

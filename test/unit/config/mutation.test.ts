@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { parse, stringify } from 'yaml';
 import { isSlipwayError } from '../../../src/base/errors.ts';
-import { addHost, removeHost } from '../../../src/config/edit.ts';
+import { addHost, removeHosts } from '../../../src/config/edit.ts';
 import { parseCluster } from '../../../src/config/parse.ts';
 
 const fixtures = join(import.meta.dirname, '../../fixtures/config');
@@ -127,7 +127,7 @@ test('whatever the file is, editing it gives a file or one of our errors', () =>
     text = text.slice(0, at) + SNIPPETS[next(SNIPPETS.length)]! + text.slice(at + next(4));
     try {
       const added = addHost(text, { name: 'new', address: '10.9.9.9' });
-      expect(removeHost(added, 'new').trimEnd()).toBe(text.trimEnd());
+      expect(removeHosts(added, ['new']).trimEnd()).toBe(text.trimEnd());
       edited++;
     } catch (error) {
       if (!isSlipwayError(error)) throw error;
