@@ -17,13 +17,21 @@ import { readAll } from './verify.ts';
 
 const checks = [clock, nodeNetwork, mtu, reachability, pathMtu];
 
+/** Of so many hosts all pairs are tried. Twice as many take 1.6 GB here, and nearly all the time for which hosts listen (measured). */
+const ALL_PAIRS = 300;
+
 /** Everything about the network between the hosts, whether a cluster is on them or not; changes nothing. */
 export async function verifyNetwork(open: OpenCluster): Promise<NetworkReport> {
   const { cluster, facts, versions, now, unread = [] } = await readAll(open);
   const { emit, runner, stop, skipCheck } = open;
   emit({ code: 'stage', stage: 'verify', detail: 'trying the network between the hosts' });
   const known = asFarAsKnown({ cluster, facts, versions });
-  const measured = await measureNetwork(networkNeeds(known), { cluster, facts, runner, stop });
+  const measured = await measureNetwork(networkNeeds({ ...known, some: cluster.hosts.length > ALL_PAIRS }), {
+    cluster,
+    facts,
+    runner,
+    stop,
+  });
   stop.throwIfAborted();
   const findings = preflight(
     preflightContext(known, measured),
@@ -51,7 +59,7 @@ export interface NetworkReport {
   seconds: number;
   /** Nothing that is needed is blocked, and no finding is an error. */
   ok: boolean;
-  /** Every pair of which one host needs something of the other, in this direction. */
+  /** Every pair that was tried: one host needs something of the other, in this direction. */
   pairs: readonly {
     from: string;
     to: string;

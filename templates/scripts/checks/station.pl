@@ -11,7 +11,8 @@ $in{0} = ["input", \*STDIN];
 sub nonblocking { fcntl($_[0], F_SETFL, fcntl($_[0], F_GETFL, 0) | O_NONBLOCK) }
 sub udp_socket {
   socket(my $s, PF_INET, SOCK_DGRAM, 0) or return;
-  setsockopt($s, SOL_SOCKET, 33, pack("i", 4194304));
+  # SO_SNDBUFFORCE and SO_RCVBUFFORCE: the datagrams for all other hosts, and from them, come at once.
+  setsockopt($s, SOL_SOCKET, $_, pack("i", 4194304)) for 32, 33;
   nonblocking($s);
   bind($s, sockaddr_in($_[0], inet_aton($own))) or return;
   return $s;

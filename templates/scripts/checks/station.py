@@ -16,7 +16,9 @@ def finish(ident, error):
 def udp_socket(port):
     s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
     try:
-        s.setsockopt(socket.SOL_SOCKET, 33, 4194304)
+        # SO_SNDBUFFORCE and SO_RCVBUFFORCE: the datagrams for all other hosts, and from them, come at once.
+        for option in 32, 33:
+            s.setsockopt(socket.SOL_SOCKET, option, 4194304)
     except OSError:
         pass
     s.setblocking(False)

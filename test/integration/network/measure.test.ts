@@ -5,9 +5,11 @@ import { mkdtemp, rm, symlink } from 'node:fs/promises';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { measureNetwork } from '../../../src/checks/network/measure.ts';
 import type { Measured, Need } from '../../../src/checks/network/measured.ts';
+import { stationScript } from '../../../src/checks/network/station.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
 import type { Facts } from '../../../src/facts/facts.ts';
 import { connectionLost } from '../../../src/remote/errors.ts';
@@ -193,3 +195,27 @@ test('a port that somebody else holds is not touched', async () => {
   server.close();
   expect([touched, states(measured)]).toEqual([0, ['cp-1>w-1 tcp unknown the port is in use by nginx']]);
 });
+
+test.each(['perl', 'python3'])(
+  '%s sends the datagrams for 300 hosts over a link that is slower than itself',
+  async (tool) => {
+    const slowly = 'ip link set lo up && tc qdisc add dev lo root tbf rate 20mbit burst 20k limit 1500k && PATH=$1 exec /bin/sh -c "$2"';
+    const station = spawn('unshare', [
+      '--net',
+      'sh',
+      '-c',
+      slowly,
+      'sh',
+      paths[tool]!,
+      stationScript({ address: '127.0.0.1', token: 'a' }),
+    ]);
+    const datagrams = Array.from({ length: 600 }, (_, id) => `udp ${id} 127.0.0.1 9000 ${id % 2 === 0 ? 100 : 1500}\n`);
+    station.stdin.write(`listen udp 9000\n${datagrams.join('')}go\n`);
+    let arrived = 0;
+    // Where some are lost, it ends by itself.
+    for await (const line of createInterface(station.stdout))
+      if (line.startsWith('got ') && ++arrived === datagrams.length) station.stdin.end();
+    expect(arrived).toBe(datagrams.length);
+  },
+  60_000,
+);
