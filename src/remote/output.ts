@@ -1,16 +1,20 @@
 import { StringDecoder } from 'node:string_decoder';
 
+export type OutputLimit = Readonly<Record<'bytes' | 'lines', number>>;
+
 /** What a script may print, standard output and standard error together, where it does not go to a stream of the caller. */
-export const outputLimit = { bytes: 8 << 20, lines: 100_000 } as const;
+export const outputLimit: OutputLimit = { bytes: 8 << 20, lines: 100_000 };
 
 export interface OutputBudget {
+  limit: OutputLimit;
   /** Whether the chunk may still be kept. From the first that may not, none may. */
   allows(chunk: Buffer): boolean;
 }
 
-export function outputBudget({ bytes, lines }: { bytes: number; lines: number } = outputLimit): OutputBudget {
-  let left = { bytes, lines };
+export function outputBudget(limit = outputLimit): OutputBudget {
+  let left = limit;
   return {
+    limit,
     allows(chunk) {
       left = { bytes: left.bytes - chunk.length, lines: left.lines - countLines(chunk) };
       return left.bytes >= 0 && left.lines >= 0;

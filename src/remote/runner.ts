@@ -13,6 +13,8 @@ export interface RunOptions {
   stdout?: Writable | undefined;
   /** Called with every complete line of standard output, without its line end, as it arrives. */
   onLine?: ((line: string) => void) | undefined;
+  /** How many times it may print what output.ts allows. Default: 1. */
+  outputTimes?: number | undefined;
   /** Run as the login user instead of root. Default false. */
   asLoginUser?: boolean | undefined;
 }

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { messageOf, type SlipwayError } from '../base/errors.ts';
 import { remoteError } from './errors.ts';
 import { collectSent } from './garbage.ts';
-import { lineSplitter, outputBudget, outputLimit, textCollector } from './output.ts';
+import { lineSplitter, outputBudget, outputLimit, textCollector, type OutputLimit } from './output.ts';
 import type { RunnerStats, RunOptions, RunResult } from './runner.ts';
 import { markedOutput, outputEnd, scriptInput, type OutputEnd, type Started } from './script.ts';
 import type { Channel } from './transport.ts';
@@ -30,7 +30,7 @@ export interface RemoteShell {
   /** Whether the shell has come up: false when it ended first (see `outcome` for why). */
   readonly ready: Promise<boolean>;
   /** Sends the script; at most once. It can be called before the shell is ready. */
-  send(script: string, options: Pick<RunOptions, 'stdin' | 'stdout' | 'onLine'>): void;
+  send(script: string, options: Pick<RunOptions, 'stdin' | 'stdout' | 'onLine' | 'outputTimes'>): void;
   /** Ends the input without a script: the shell ends. */
   sendNothing(): void;
   /** Rejects with REMOTE_CONNECTION_LOST only. Never unhandled. */
@@ -75,9 +75,9 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
     }
   };
   const text = { stdout: textCollector(), stderr: textCollector() };
-  const budget = outputBudget();
+  let budget = outputBudget();
   /** What is too much is read, for the connection serves others, and thrown away. */
-  const affordable = (chunk: Buffer): boolean => budget.allows(chunk) || (failHere(tooMuchOutput(host)), false);
+  const affordable = (chunk: Buffer): boolean => budget.allows(chunk) || (failHere(tooMuchOutput(host, budget.limit)), false);
   const stdout = markedOutput(marker, 2, {
     onMarker: (rest) => {
       if (started !== undefined) {
@@ -180,7 +180,8 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
 
   return {
     ready: firstOf(ready, closed),
-    send(script, { stdin, stdout: sink, onLine }) {
+    send(script, { stdin, stdout: sink, onLine, outputTimes = 1 }) {
+      budget = outputBudget({ bytes: outputTimes * outputLimit.bytes, lines: outputTimes * outputLimit.lines });
       job = { script, stdin };
       active = performance.now();
       if (sink === undefined) {
@@ -227,9 +228,9 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
   };
 }
 
-function tooMuchOutput(host: string): SlipwayError {
+function tooMuchOutput(host: string, { bytes, lines }: OutputLimit): SlipwayError {
   return remoteError(host, 'REMOTE_OUTPUT_EXCESSIVE', {
-    message: `a script on ${host} printed more than ${outputLimit.bytes >> 20} MiB or ${outputLimit.lines} lines and was given up`,
+    message: `a script on ${host} printed more than ${bytes >> 20} MiB or ${lines} lines and was given up`,
     category: 'failed',
     hint: 'No script of ours prints so much. See on the host which of its commands does, or who has replaced it, before you go on with this host.',
   });

@@ -1,3 +1,4 @@
+import pLimit from 'p-limit';
 import { LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { asFarAsKnown, declarations } from '../components/declare.ts';
 import { isControlPlane, isEtcdMember, KUBECTL } from '../components/topology.ts';
@@ -7,11 +8,14 @@ import { sh } from '../base/quote.ts';
 import { parseProbes, probeScript } from '../checks/verify/probe.ts';
 import type { Context } from '../phases/context/context.ts';
 import { hostsToRead, ownedUnits } from '../phases/context/gather.ts';
+import { outputTimesOf } from '../view/nodes.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { everythingOf } from './status.ts';
 
 /** Seconds for each look at a host. */
 const PATIENCE = 30;
+/** Each host sends about a megabyte, and all share the link to this machine and have the same time for it. */
+const AT_ONCE = 16;
 
 /** By file name: a text, or data for a file of JSON. */
 type Files = Record<string, string | object>;
@@ -34,15 +38,15 @@ export async function examine(open: OpenCluster): Promise<Examined> {
   });
   if (isSlipwayError(gathered)) {
     const { needed } = hostsToRead(open.cluster, open.limit);
-    return { files: await together(needed.map((host) => despite(open, { host, error: gathered }))), problem: gathered };
+    return { files: await together(needed, (host) => despite(open, { host, error: gathered })), problem: gathered };
   }
   const { context } = gathered;
-  const files = await together(context.cluster.hosts.map((host) => filesOf(open, { context, host })));
+  const files = await together(context.cluster.hosts, (host) => filesOf(open, { context, host }));
   return { files: { 'status.json': everythingOf(gathered), ...files } };
 }
 
-const together = async (some: readonly Promise<Files>[]): Promise<Files> =>
-  Object.fromEntries((await Promise.all(some)).flatMap((files) => Object.entries(files)));
+const together = async (hosts: readonly Host[], ask: (host: Host) => Promise<Files>): Promise<Files> =>
+  Object.fromEntries((await pLimit(AT_ONCE).map(hosts, ask)).flatMap((files) => Object.entries(files)));
 
 async function filesOf(open: OpenCluster, { context, host }: { context: Context; host: Host }): Promise<Files> {
   const facts = context.facts[host.name];
@@ -73,14 +77,16 @@ async function lookAt(open: OpenCluster, { host, units }: { host: Host; units: r
       : {}),
     ...(isControlPlane(host)
       ? {
+          // Many nodes take longer to describe than there is time: they come last.
           api: `s_k() { ${KUBECTL} --request-timeout=10s "$@"; }
-s_k get --raw '/readyz?verbose'; s_k get nodes -o wide; s_k get pods -A -o wide; s_k describe nodes; s_k get events -A | tail -n 500`,
+s_k get --raw '/readyz?verbose'; s_k get nodes -o wide; s_k get pods -A -o wide; s_k get events -A | tail -n 500; s_k describe nodes`,
         }
       : {}),
   };
+  const outputTimes = outputTimesOf(host, open.cluster.hosts.length);
   const told = await open
     .runner(host.name)
-    .then((runner) => runner.run(probeScript(looks, PATIENCE), { timeoutMs: 2 * PATIENCE * 1000, signal: open.stop }))
+    .then((runner) => runner.run(probeScript(looks, PATIENCE), { timeoutMs: 2 * PATIENCE * 1000, outputTimes, signal: open.stop }))
     .then(({ stdout }) => parseProbes(stdout, Object.keys(looks)) ?? { unread: 'it ended early' })
     .catch((error: unknown) => ({ unread: messageOf(error) }));
   open.stop.throwIfAborted();

@@ -1,6 +1,7 @@
 import { once } from '../base/once.ts';
-import { controlPlanes, KUBECTL } from '../components/topology.ts';
+import { controlPlanes, isControlPlane, KUBECTL } from '../components/topology.ts';
 import { parseNetwork } from '../config/addresses.ts';
+import type { Host } from '../config/cluster.ts';
 import { domainComplaint } from '../config/syntax.ts';
 import type { HostState } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
@@ -91,6 +92,12 @@ printf '%s' "$(timeout 8 ${PRINT_RECORD})" | {
   grep .
 }`,
 };
+
+/**
+ * RunOptions.outputTimes of a host `among` so many. A control plane prints every label of every node, and Node Feature Discovery gives each about
+ * a hundred. No worker has more to say for that.
+ */
+export const outputTimesOf = (host: Host, among: number): number => (isControlPlane(host) ? Math.ceil(among / 100) : 1);
 
 /** What the probe prints of a node that has these from the cluster file. */
 export function linesOf(name: string, settings: NodeSettings): string[] {

@@ -3,6 +3,7 @@ import { HTTP_GET } from '../../base/http-get.ts';
 import { quote } from '../../base/quote.ts';
 import type { Host } from '../../config/cluster.ts';
 import { RUN } from '../../engine/state.ts';
+import { outputTimesOf } from '../../view/nodes.ts';
 import { longestTakeover } from './leader.ts';
 import type { VerifyCheck, VerifyContext } from './verify.ts';
 
@@ -79,9 +80,10 @@ async function probeHost(
   );
   const seconds = context.patience === 0 ? LOOK : context.patience + Math.max(PROBE, longestTakeover(context.cluster));
   const script = probeScript(probes, seconds);
+  const outputTimes = outputTimesOf(host, context.cluster.hosts.length + context.leftOut.length + context.unread.length);
   for (let attempt = 1; ; attempt++) {
     const runner = await context.runner(host.name);
-    const result = await runner.run(script, { timeoutMs: (seconds + PROBE) * 1000, signal: context.stop });
+    const result = await runner.run(script, { timeoutMs: (seconds + PROBE) * 1000, outputTimes, signal: context.stop });
     const seen = parseProbes(result.stdout, Object.keys(probes));
     if (seen) return seen;
     // It only looks, so it can be done again: somebody may have ended it.

@@ -30,7 +30,7 @@ import { OBJECTS_PROBE } from '../../view/objects.ts';
 import { FLANNEL_STORE_PROBE } from '../flannel-store.ts';
 import { IDENTITY_PROBE } from '../../view/kubelet-identity.ts';
 import { MEMBERS_PROBE, membersFrom } from '../../view/members.ts';
-import { NODES_PROBE, nodesFrom } from '../../view/nodes.ts';
+import { NODES_PROBE, nodesFrom, outputTimesOf } from '../../view/nodes.ts';
 import { OURS_PROBE } from '../reset/scripts.ts';
 import { RUNNING_PROBE } from '../../view/running.ts';
 import { UPGRADES_PROBE } from '../../view/upgrades.ts';
@@ -307,6 +307,7 @@ async function readHost(host: Host, { cluster, runner }: GatherOptions): Promise
   const first = `${factsScript({ peers })}\necho '${FACTS_END}'`;
   const script = [inspectScript(inspectRequest, first), `echo '${STATE_END}'`, stampScript].join('\n');
   const result = await remote.run(script, {
+    outputTimes: outputTimesOf(host, cluster.hosts.length),
     onLine: (line) => {
       if (isClockLine(line)) clock = Date.now();
     },

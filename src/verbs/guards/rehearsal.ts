@@ -8,7 +8,7 @@ import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { artefactNames, isDelivered } from '../../phases/deliver-artifacts.ts';
 import { observerOf } from '../../phases/nodes.ts';
 import { drainedBatches, drainedNodes } from '../../phases/upgrade/drain-nodes.ts';
-import { nodesFrom } from '../../view/nodes.ts';
+import { nodesFrom, outputTimesOf } from '../../view/nodes.ts';
 import { versionsRunning } from '../../view/upgrades.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 
@@ -46,8 +46,9 @@ export async function rehearse(
   const observer = observerOf(context);
   const running = versionsRunning(context);
   if (observer === undefined || (running.length === 1 && running[0] === context.versions.kubernetes)) return;
+  const outputTimes = outputTimesOf(observer, context.cluster.hosts.length);
   const ask = async ({ name }: Host, checks: typeof upgradeChecks): Promise<ReadonlyMap<string, readonly string[]>> =>
-    answersIn((await (await runner(name)).run(scriptOf(checks), { timeoutMs: PATIENCE_MS, signal: stop })).stdout);
+    answersIn((await (await runner(name)).run(scriptOf(checks), { timeoutMs: PATIENCE_MS, outputTimes, signal: stop })).stdout);
   const others = plannedHosts(context).filter((host) => host !== observer && nodesFrom(context.states[host.name]) !== undefined);
   const wanted = upgradeChecks.filter(({ id }) => !skipCheck.includes(id));
   const askerOf = (check: UpgradeCheck): UpgradeCheck => wanted.find(({ probe }) => probe !== undefined && probe === check.probe) ?? check;

@@ -90,6 +90,12 @@ describe('a script on a real OpenSSH server', () => {
     expect((await runner.run(`ps -eo args | grep -c '[s]leep ${mark}'`)).stdout).toBe('0\n');
   });
 
+  test('takes more output where more is expected, and not without end', async () => {
+    const { stdout } = await runner.run('seq 150000', { outputTimes: 2 });
+    expect(stdout.endsWith('\n150000\n')).toBe(true);
+    await expect(runner.run('seq 250000', { outputTimes: 2 })).rejects.toThrow('more than 16 MiB or 200000 lines');
+  });
+
   test('converses in a session', async () => {
     const lines: string[] = [];
     let greeted!: () => void;

@@ -3,7 +3,10 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { HTTP_GET } from '../../../src/base/http-get.ts';
 import { execa } from 'execa';
-import { parseProbes, probeScript } from '../../../src/checks/verify/probe.ts';
+import { parseProbes, probeHosts, probeScript } from '../../../src/checks/verify/probe.ts';
+import type { Runner } from '../../../src/remote/runner.ts';
+import { scriptedHost } from '../../helpers/scripted-host.ts';
+import { context } from './situation.ts';
 
 const open: (Server | Socket)[] = [];
 afterEach(() => {
@@ -80,4 +83,17 @@ describe('the probes of a host', () => {
     const script = probeScript({ one: `echo 'it'"'"'s'\ncat <<'EOF'\n$x\nEOF`, 'two-2': 'exit 3' }, 10);
     expect((await execa('sh', ['-n'], { input: script })).exitCode).toBe(0);
   });
+});
+
+test('a control plane may print more for all nodes, also for those that a join leaves out; a worker may not', async () => {
+  const allowed: Record<string, number | undefined> = {};
+  const runner = async (host: string): Promise<Runner> => ({
+    ...scriptedHost(host),
+    run: async (_, options) => {
+      allowed[host] = options?.outputTimes;
+      return { code: 0, stdout: '@probe end\n', stderr: '' };
+    },
+  });
+  await probeHosts(context({ runner, leftOut: Array.from({ length: 997 }, (_, i) => `w-${i + 3}`) }), []);
+  expect(allowed).toEqual({ 'cp-1': 10, 'w-1': 1, 'w-2': 1 });
 });
