@@ -21,6 +21,7 @@ export const labSuites = [
   'mixed',
   'full-disk',
   'broken-unit',
+  'many-nodes',
   'flags',
   'join-remove',
 ];

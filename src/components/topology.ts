@@ -85,6 +85,11 @@ export const API_ENDPOINT_PORT = 6444;
 export const BIN = '/opt/slipway/bin';
 /** kubectl with rights that no binding can take away; only on control planes. Its cache is not left in somebody's home. */
 export const KUBECTL = `${BIN}/kubectl --kubeconfig=/etc/kubernetes/super-admin.conf --cache-dir=/run/slipway/kubectl`;
+/**
+ * For how many objects one call of kubectl asks without a pause. Beyond them it asks for five in a second, whatever the API server could do, and no flag
+ * changes that (client-go, DefaultBurst and DefaultQPS in rest/config.go).
+ */
+export const KUBECTL_BURST = 10;
 export const PKI = '/etc/kubernetes/pki';
 /** Commands with what they need to know, for whoever works on a host. */
 export const TOOLS = '/etc/slipway/tools';

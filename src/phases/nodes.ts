@@ -10,11 +10,12 @@ import { contains, isIPv4 } from '../config/addresses.ts';
 import { CONTROL_PLANE_TAINT, taintText } from '../config/taints.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import { wantedDigest } from '../engine/plan.ts';
+import { digestOfWish, wantedDigest } from '../engine/plan.ts';
 import { stepId, waiting, type Desired, type ScriptAction } from '../engine/step.ts';
 import { hasSettings, keysOf, linesOf, NODES_PROBE, nodesFrom, NODES_RECORD, registeredNodes, type NodeSettings } from '../view/nodes.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
 import { nodeOf } from './context/known-nodes.ts';
+import { inBursts } from './steps/in-bursts.ts';
 import { RESTART_OWN, untilDone } from './steps/manifests.ts';
 import { isLoaded } from './rollout/turn.ts';
 import { apiStep, readmitStep, readyStep, registerStep, reloadStep, unitStep } from './steps/step-ids.ts';
@@ -45,7 +46,7 @@ export const nodes: Phase<Context> = {
   },
 };
 
-/** Hosts with the same labels and taints, wanted and left: one call of kubectl serves all of them. */
+/** Hosts with the same labels and taints, wanted and left: one step serves all of them. */
 interface Alike {
   hosts: readonly Host[];
   left: readonly string[];
@@ -61,6 +62,8 @@ function settingSteps(context: Context, observer: Host, { hosts: all, left }: Al
     host: observer.name,
     summary: `set labels and taints of ${several(hosts.map(({ name }) => name))}`,
     action: applySettings(hosts, left),
+    // However they are set.
+    wanted: digestOfWish([hosts.map(({ name }) => name), settingsOf(hosts[0]!), left]),
     // A node whose units do not come up is left out, and the others have theirs.
     needs: hosts.map(readyStep),
     after: [apiStep(observer), ...hosts.map(registerStep)],
@@ -229,8 +232,8 @@ function applySettings(hosts: readonly Host[], left: readonly string[]): ScriptA
     script: [
       scriptOf('phases/node-settings', { KUBECTL, RECORD: NODES_RECORD }),
       // A kubelet registers its node a moment after the API server is there.
-      ...(labels.length > 0 ? [untilDone(sh`s_kubectl label --overwrite nodes "$@" ${labels}`, 180)] : []),
-      ...(taints.length > 0 ? [untilDone(sh`s_kubectl taint --overwrite nodes "$@" ${taints}`, 180)] : []),
+      ...(labels.length > 0 ? [untilDone(inBursts(sh`s_kubectl label --overwrite nodes $s_some ${labels}`), 180)] : []),
+      ...(taints.length > 0 ? [untilDone(inBursts(sh`s_kubectl taint --overwrite nodes $s_some ${taints}`), 180)] : []),
       ...gone.map((taint) => untilDone(sh`s_untaint ${taint} "$@"`, 60)),
       untilDone(sh`s_record ${keysOf(settings).join(' ')} "$@"`, 60),
     ].join('\n'),

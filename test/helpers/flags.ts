@@ -1,14 +1,11 @@
 import { expect } from '@jest/globals';
-import { artefactsFor } from '../../src/artifacts/catalogue.ts';
-import { defaultCacheDirectory } from '../../src/artifacts/directories.ts';
-import { goSource } from '../../src/artifacts/go/source.ts';
-import { ownArchitecture, printedFlags } from '../../src/artifacts/help.ts';
-import { createStore } from '../../src/artifacts/store.ts';
+import { printedFlags } from '../../src/artifacts/help.ts';
 import { declarations } from '../../src/components/declare.ts';
 import type { Facts } from '../../src/facts/facts.ts';
 import type { Context } from '../../src/phases/context/context.ts';
 import { flagsFor } from '../../src/phases/steps/install.ts';
 import { contextOf } from '../unit/phases/context.ts';
+import { binaryOf } from './binaries.ts';
 
 /** With all that makes components get other flags. */
 function unusual(version: string): Context {
@@ -25,10 +22,7 @@ function unusual(version: string): Context {
 
 /** The flags that a component gets with this version of Kubernetes, and that its binary does not print. Builds it where the cache lacks it. */
 export async function unknownFlags(component: string, version: string): Promise<string[]> {
-  const store = createStore({ cacheDirectory: defaultCacheDirectory(), source: goSource() });
-  const artefacts = artefactsFor({ kubernetesVersion: version, arch: ownArchitecture()! });
-  const [binary] = await store.resolve(artefacts.filter(({ name }) => name === component));
-  const printed = (await printedFlags(await store.path(binary!, component)))!;
+  const printed = (await printedFlags(await binaryOf(component, version)))!;
   expect(printed.length).toBeGreaterThan(4);
   return [contextOf(`  kubernetes: { version: ${version} }`), unusual(version)]
     .flatMap((context) => context.cluster.hosts.flatMap((host) => declarations(context, host)))

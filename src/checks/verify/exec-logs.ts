@@ -1,10 +1,12 @@
 import { scriptOf } from '../../base/scripts.ts';
 import { count } from '../../base/words.ts';
-import { isNode, KUBECTL } from '../../components/topology.ts';
+import { isNode, KUBECTL, KUBECTL_BURST } from '../../components/topology.ts';
 import { failing, notTried, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
 /** Seconds. */
 const PATIENCE = 35;
+/** Calls of kubectl. Where no kubelet of a thousand answers, all have ended before the trial is given up. */
+const AT_ONCE = 16;
 
 /** The way from the API server to every kubelet, which nothing else uses. */
 export const execLogs: VerifyCheck = {
@@ -12,7 +14,7 @@ export const execLogs: VerifyCheck = {
   title: 'kubectl logs and kubectl exec work',
   covers: isNode,
   trial: true,
-  work: ({ namespace, pods }) => scriptOf('checks/exec-logs', { KUBECTL, NAMESPACE: namespace, MOST: Math.max(5, pods.length), PATIENCE }),
+  work: ({ namespace }) => scriptOf('checks/exec-logs', { KUBECTL, NAMESPACE: namespace, BURST: KUBECTL_BURST, AT_ONCE, PATIENCE }),
   run({ trial }) {
     const running = Object.entries(trial.pods).filter(([, { address }]) => address !== undefined);
     if (running.length === 0) return notTried('no pod runs');

@@ -1,7 +1,7 @@
-import { sh } from '../../base/quote.ts';
+import { sh, type Shell } from '../../base/quote.ts';
 import { count } from '../../base/words.ts';
 import { versionsOn } from '../../components/declare.ts';
-import { controlPlanes, isControlPlane, isNode, KUBECTL } from '../../components/topology.ts';
+import { controlPlanes, isControlPlane, isNode, KUBECTL, KUBECTL_BURST } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { parseNodes, PRINT_NODES, registeredNodes, strayHint, type Nodes } from '../../view/nodes.ts';
 import { settled } from './settled.ts';
@@ -22,9 +22,9 @@ export const nodes: VerifyCheck = {
   probe(host, { cluster, patience }) {
     if (!isControlPlane(host)) return undefined;
     const names = cluster.hosts.filter(isNode).map(({ name }) => name);
-    const wait = `${KUBECTL} wait --for=condition=Ready ${sh`${names.map((name) => `node/${name}`)}`}`;
-    const differs = sh`echo "$s_seen" | grep -qE ${`^ready (${names.join('|')}) (False|Unknown)`}`;
-    return settled({ wait, look: PRINT_NODES, differs }, patience);
+    // kubectl waits for one after the other: for a few of those that were last seen not to be ready, and before any were seen, for the first few.
+    const wait: Shell = KUBECTL + sh` wait --for=condition=Ready nodes $({ s_unready || s_ours; } | head -n ${KUBECTL_BURST})`;
+    return unreadyOf(names) + settled({ wait, look: PRINT_NODES, differs: 's_unready >/dev/null' }, patience);
   },
   run(context) {
     const told = controlPlanes(context.cluster).map((host) => parseNodes(context.seen(host) ?? ''));
@@ -35,6 +35,11 @@ export const nodes: VerifyCheck = {
   },
   quick: (context) => judge(context, registeredNodes(context)),
 };
+
+/** Two functions: `s_ours` prints these names, and `s_unready` those of them that are not ready by `s_seen`, or fails. */
+const unreadyOf = (names: readonly string[]): Shell => sh`s_ours() { printf '%s\\n' ${names}; }
+s_unready() { { s_ours; echo "$s_seen"; } | awk 'NF == 1 { ours[$1] } $1 == "ready" && $3 != "True" && $2 in ours { print $2 }' | grep .; }
+`;
 
 function judge(context: VerifyContext, registered: Nodes | undefined): CheckResult {
   const { cluster, leftOut, unread } = context;

@@ -3,7 +3,7 @@ import { quote, sh, type Shell } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import { RUN } from '../../engine/state.ts';
 import { tasksIn } from '../../components/containerd.ts';
-import { KUBECTL, VERIFY_NAMESPACE_PREFIX } from '../../components/topology.ts';
+import { KUBECTL, KUBECTL_BURST, VERIFY_NAMESPACE_PREFIX } from '../../components/topology.ts';
 import { DNS_LOOKUP } from './dns-lookup.ts';
 import { CONTAINER_STATE } from './verify.ts';
 
@@ -44,9 +44,9 @@ export function observerScript({ namespace, observer, manifest, pods, work, pati
   const script = scriptOf('checks/observer', {
     ...{ KUBECTL, RUN, MANIFEST: manifest, NAMESPACE: namespace, UNLABELLED: unlabelledNamespace(namespace) },
     ...{ LABEL: OBSERVER_LABEL, OWNER: observerLabel(observer), STATE: CONTAINER_STATE, WORK: Object.keys(work) },
-    ...{ PATIENCE: patience, TAKEOVER: takeover, CREATION, DELETION, PREFIX: VERIFY_NAMESPACE_PREFIX },
+    ...{ BURST: KUBECTL_BURST, PATIENCE: patience, TAKEOVER: takeover, CREATION, DELETION, PREFIX: VERIFY_NAMESPACE_PREFIX },
   });
-  return `${sh`set -- ${pods.map((pod) => `pod/${pod}`)}`}
+  return `${sh`set -- ${pods}`}
 s_work() { case $1 in\n${arms.join('')}esac; }\n${script}`;
 }
 
@@ -102,10 +102,11 @@ export function callerScript({ namespace, own, port, pods, services, hostPort, o
     ...(hostPort ? [call(`host-port ${hostPort.pod}`, hostPort.address, { port: hostPort.port, until: POD_PATIENCE })] : []),
   ];
   const sandbox = `"io.kubernetes.cri.sandbox-name":"${own.name}","io.kubernetes.cri.sandbox-namespace":"${namespace}"`;
+  // Calls to some hundred pods are too long for an argument.
   return `command -v bash >/dev/null || { echo 'nothing - bash is not installed'; exit 0; }
 s_pod=$(grep -lF ${quote(sandbox)} ${quote(tasksIn(runtime))}/*/config.json | head -n 1)
 s_pid=$(cat "\${s_pod%/*}/init.pid") || { echo 'nothing - containerd does not know the pod'; exit 0; }
-nsenter --net="/proc/$s_pid/ns/net" sh -c ${quote(sideBySide(fromPod))} sh "/proc/$s_pid/root/etc/resolv.conf" &
+printf %s ${quote(sideBySide(fromPod))} | nsenter --net="/proc/$s_pid/ns/net" sh -s "/proc/$s_pid/root/etc/resolv.conf" &
 ${sideBySide(fromHost)}`;
 }
 

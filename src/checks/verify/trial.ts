@@ -49,7 +49,7 @@ const PORT = 8080;
 /** Seconds that a pod may need to start when everything works. */
 export const POD_START = 20;
 
-/** Seconds beyond all that is waited for on purpose, after which the trial is given up. */
+/** Seconds beyond all that is waited for on purpose, and one for each node, after which the trial is given up. */
 const GIVE_UP = 120;
 
 /** No image is pulled: every node keeps CoreDNS and pause. `suffix` makes the namespace's name unique. */
@@ -126,7 +126,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
       problem = `the trial on ${observer.name} does not come to an end`;
       stop();
     },
-    (2 * Math.max(context.patience, POD_START) + takeover + DNS_PATIENCE + GIVE_UP) * 1000,
+    (2 * Math.max(context.patience, POD_START) + takeover + DNS_PATIENCE + GIVE_UP + nodes.length) * 1000,
   );
   try {
     const runner = await context.runner(observer.name);
@@ -232,7 +232,7 @@ async function callAll(
         patience: context.patience,
       });
       try {
-        const timeoutMs = (Math.max(context.patience, DNS_PATIENCE) + 60) * 1000;
+        const timeoutMs = (Math.max(context.patience, DNS_PATIENCE) + 60 + (everybody ? addresses.length : 0)) * 1000;
         const result = await (await context.runner(node)).run(script, { timeoutMs, signal: context.stop });
         return [node, result.stdout.split('\n').flatMap(parseCall)];
       } catch (error) {

@@ -1,13 +1,15 @@
 import { quote, type Shell } from '../../base/quote.ts';
+import { several } from '../../base/words.ts';
 import { isNode, KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
-import type { Desired } from '../../engine/step.ts';
+import { stepId, type Desired } from '../../engine/step.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
 import { isAway } from '../rollout/away.ts';
 import { drainScript, type DrainOptions } from '../steps/drain.ts';
+import { inBursts } from '../steps/in-bursts.ts';
 import { stepOf, type Removal } from './removal.ts';
 import { awaitUnmounted } from './volumes.ts';
 
@@ -17,23 +19,37 @@ export function drain({ dead, force, timeout }: Removal): Phase<Context> {
     id: 'drain',
     title: 'Drain',
     summary: 'Takes no new pods to the nodes, and evicts those that are there; disruption budgets are respected.',
-    plan: (context) =>
-      plannedHosts(context)
-        .filter((host) => isNode(host) && registeredNodes(context)?.has(host.name))
-        .map((host): Desired => ({
-          id: stepOf(context, 'drain', host),
-          host: observerOf(context)!.name,
-          concerns: host.name,
-          summary: dead ? `cordon ${host.name}` : `cordon and drain ${host.name}`,
-          action: dead
-            ? { kind: 'script', script: `${KUBECTL} cordon ${quote(host.name)}` }
-            : {
-                kind: 'script',
-                script: evacuation({ node: host.name, force, timeout, kubelet: kubeletRuns(context, host) && !isAway(context, host) }),
-                progress: true,
-                timeoutSeconds: timeout,
-              },
-        })),
+    plan(context) {
+      const leaving = plannedHosts(context).filter((host) => isNode(host) && registeredNodes(context)?.has(host.name));
+      const first = leaving.length > 1 && !dead ? [cordonAll(observerOf(context)!, leaving)] : [];
+      const drains = leaving.map((host): Desired => ({
+        id: stepOf(context, 'drain', host),
+        host: observerOf(context)!.name,
+        concerns: host.name,
+        summary: dead ? `cordon ${host.name}` : `cordon and drain ${host.name}`,
+        action: dead
+          ? { kind: 'script', script: `${KUBECTL} cordon ${quote(host.name)}` }
+          : {
+              kind: 'script',
+              script: evacuation({ node: host.name, force, timeout, kubelet: kubeletRuns(context, host) && !isAway(context, host) }),
+              progress: true,
+              timeoutSeconds: timeout,
+            },
+        needs: first.map(({ id }) => id),
+      }));
+      return [...first, ...drains];
+    },
+  };
+}
+
+/** Only a few drains run at a time, one in each session of the observer: their pods must not move to nodes whose drains are yet to come. */
+function cordonAll(observer: Host, hosts: readonly Host[]): Desired {
+  const names = hosts.map(({ name }) => name);
+  return {
+    id: stepId(observer.name, 'remove', 'cordon'),
+    host: observer.name,
+    summary: `cordon ${several(names)}`,
+    action: { kind: 'script', each: names, script: inBursts(`${KUBECTL} cordon $s_some`) },
   };
 }
 

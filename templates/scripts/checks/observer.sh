@@ -68,8 +68,18 @@ s_old() {
 }
 ( s_old ) >"$s_d/old" 2>&1 </dev/null 9>&- & s_jobs="$s_jobs $!"; s_waits=$!
 : >"$s_d/ready"
-if [ $# -gt 0 ] && ! s_run timeout $((PATIENCE + 5)) $KUBECTL -n "$NAMESPACE" wait --for=condition=Ready "$@" --timeout="${PATIENCE}s" \
-    -o go-template='{{.metadata.name}} {{.status.podIP}}{{"\n"}}' >"$s_d/ready" 2>&1
+s_end=$(($(date +%s) + PATIENCE)) s_left=$PATIENCE s_awaited=$*
+# kubectl waits for one pod after the other, and for more than BURST with pauses: while more are missing, all are listed.
+while [ $# -gt "$BURST" ] && [ "$s_left" -gt 0 ]; do
+  s_run $KUBECTL -n "$NAMESPACE" get pods -l app=echo --request-timeout=10s \
+    -o go-template='{{range $p := .items}}{{range .status.conditions}}{{if and (eq .type "Ready") (eq .status "True")}}{{$p.metadata.name}} {{$p.status.podIP}}{{"\n"}}{{end}}{{end}}{{end}}' >"$s_d/ready" 2>/dev/null
+  set -- $(printf '%s\n' $s_awaited | cat "$s_d/ready" - | awk 'NF > 1 { ready[$1] } !($1 in ready)')
+  [ $# -le "$BURST" ] || s_run sleep 1
+  s_left=$((s_end - $(date +%s)))
+done
+[ "$s_left" -gt 0 ] || s_left=1
+if [ $# -gt 0 ] && ! s_run timeout $((s_left + 5)) $KUBECTL -n "$NAMESPACE" wait --for=condition=Ready pods "$@" --timeout="${s_left}s" \
+    -o go-template='{{.metadata.name}} {{.status.podIP}}{{"\n"}}' >>"$s_d/ready" 2>&1
 then
   # What a kubelet may write is quoted: it must begin no line of its own.
   s_run $KUBECTL -n "$NAMESPACE" get pods -l app=echo --request-timeout=10s \

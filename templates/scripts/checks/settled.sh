@@ -3,7 +3,7 @@
 #
 # Behind three functions: `s_wait` waits for `s_left` seconds, `s_look` prints, and `s_differs` succeeds where that, in `s_seen`, is not what was waited for.
 
-s_end=$(($(date +%s) + PATIENCE)) s_left=$PATIENCE
+s_end=$(($(date +%s) + PATIENCE)) s_left=$PATIENCE s_seen=''
 while :; do
   if s_wait >/dev/null 2>&1; then s_well=yes; else s_well=no; fi
   s_seen=$(s_look)

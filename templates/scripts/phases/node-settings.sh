@@ -13,6 +13,7 @@ s_record() {
   s_keys=$1; shift
   s_data=$(for s_node; do printf ',"%s":"%s"' "$s_node" "$s_keys"; done)
   s_data=$(printf '"metadata":{"name":"%s","labels":{"app.kubernetes.io/managed-by":"slipway"}},"data":{%s}' "$RECORD" "${s_data#,}")
-  s_kubectl -n kube-system patch configmap "$RECORD" --type merge -p "{$s_data}" ||
+  # An argument has 128 KiB at most: execve(2).
+  printf '{%s}' "$s_data" | $KUBECTL -n kube-system patch configmap "$RECORD" --type merge --patch-file /dev/stdin ||
     printf '{"apiVersion":"v1","kind":"ConfigMap",%s}' "$s_data" | $KUBECTL -n kube-system create --validate=false -f -
 }

@@ -197,6 +197,20 @@ describe('the caller of a node', () => {
     }
   });
 
+  test('calls the pods of a thousand nodes, as with --deep', async () => {
+    const script = callerScript({
+      namespace: 'slipway-verify-1',
+      own: { name: 'echo-0', address: '127.0.0.1' },
+      port: 9,
+      pods: Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [`echo-${i}`, '127.0.0.1'])),
+      services: { echo: '127.0.0.1', self: '127.0.0.1', name: undefined },
+      runtime: directory,
+      patience: 0,
+    });
+    const found = await calls({ http: 9, dns: 9, script: script.replaceAll('s_until() {', '$& echo "$1 called"; return') });
+    expect(found.filter(({ kind }) => kind === 'pod')).toHaveLength(1000);
+  }, 120_000);
+
   test('has reached a name server outside that refuses', async () => {
     const script = callerScript({
       namespace: 'slipway-verify-1',

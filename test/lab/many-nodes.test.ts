@@ -1,0 +1,127 @@
+// What a control plane is told to do for all nodes at once. kubectl has limits that three nodes never meet, and so has a command line.
+import { setTimeout as delay } from 'node:timers/promises';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { execLogs } from '../../src/checks/verify/exec-logs.ts';
+import { nodes as nodesCheck } from '../../src/checks/verify/nodes.ts';
+import { tryOut } from '../../src/checks/verify/trial.ts';
+import type { CheckContext, Trial, VerifyCheck } from '../../src/checks/verify/verify.ts';
+import { KUBECTL_BURST } from '../../src/components/topology.ts';
+import type { Host } from '../../src/config/cluster.ts';
+import { shellFor } from '../../src/engine/actions/index.ts';
+import { emptyState } from '../../src/engine/state.ts';
+import type { Desired } from '../../src/engine/step.ts';
+import type { Context } from '../../src/phases/context/context.ts';
+import { nodes as nodesPhase } from '../../src/phases/nodes.ts';
+import { drain } from '../../src/phases/remove/drain.ts';
+import { NODES_PROBE, NODES_RECORD, parseNodes, PRINT_NODES } from '../../src/view/nodes.ts';
+import { hollowCluster, readiness, type HollowCluster } from '../helpers/hollow-cluster.ts';
+import { contextOf } from '../unit/phases/context.ts';
+import { context as checkContext } from '../unit/verify/situation.ts';
+
+const COUNT = Number(process.env['SLIPWAY_TEST_NODES'] ?? 300);
+
+const few = contextOf();
+const [plane, worker] = few.cluster.hosts as [Host, Host];
+const labels = Object.fromEntries(Array.from({ length: 12 }, (_, i) => [`hardware.platform.example.com/feature-${i}`, 'yes']));
+const workers = Array.from({ length: COUNT - 1 }, (_, i) => ({ ...worker, name: `w-${i + 1}`, labels }));
+const cluster = { ...few.cluster, hosts: [plane, ...workers] };
+const names = cluster.hosts.map(({ name }) => name);
+const facts = Object.fromEntries(names.map((name) => [name, few.facts[worker.name]!]));
+const planning: Context = { ...few, cluster, facts };
+const checking: CheckContext = { ...checkContext(), cluster, facts, render: few.render, statesAreCurrent: false, patience: 120 };
+
+let hollow: HollowCluster;
+beforeAll(async () => {
+  hollow = await hollowCluster(names);
+});
+afterAll(() => hollow.stop());
+
+async function run(script: string): Promise<string> {
+  const { code, stdout, stderr } = await hollow.observer.run(script);
+  if (code !== 0) throw new Error(stdout + stderr);
+  return stdout;
+}
+
+const carryOut = ({ action }: Desired): Promise<string> => run(`set -e\n${shellFor(action, [])}`);
+
+/** How many watches have ended: `kubectl wait` makes one for each object, one after the other. */
+async function watches(resource: 'nodes' | 'pods'): Promise<number> {
+  const counter = new RegExp(`^apiserver_request_total.*,resource="${resource}".*verb="WATCH".* (\\d+)$`, 'gm');
+  return [...(await hollow.ask('GET', '/metrics')).matchAll(counter)].reduce((sum, [, count]) => sum + Number(count), 0);
+}
+
+test('all nodes get their labels, and the cluster remembers which are ours', async () => {
+  for (const step of nodesPhase.plan(planning)) await carryOut(step);
+  const found = parseNodes(await run(PRINT_NODES))!;
+  const record = await hollow.ask('GET', `/api/v1/namespaces/kube-system/configmaps/${NODES_RECORD}`);
+  const { data } = JSON.parse(record) as { data: Record<string, string> };
+  const key = Object.keys(labels).at(-1)!;
+  expect(workers.filter(({ name }) => !found.get(name)!.labels.includes(`${key}=yes`) || !data[name]?.includes(key))).toEqual([]);
+});
+
+test('a node that is late is waited for, and not each of the others', async () => {
+  const status = `/api/v1/nodes/${names.at(-1)!}/status`;
+  await hollow.ask('PATCH', status, { status: readiness('False') });
+  const watched = `${hollow.observer.host} has looked`;
+  const script = nodesCheck.probe!(plane, checking)!.replace('s_differs() { ', `$&echo ${watched}; `);
+  const { stdout } = await hollow.observer.run(script, {
+    onLine: (line) => void (line === watched && hollow.ask('PATCH', status, { status: readiness('True') })),
+  });
+  expect(nodesCheck.run({ ...checking, seen: () => stdout }).message).toMatch(`${COUNT} nodes Ready`);
+  // The first few, and the one.
+  expect(await watches('nodes')).toBeGreaterThan(0);
+  expect(await watches('nodes')).toBeLessThanOrEqual(KUBECTL_BURST + 1);
+});
+
+describe('the trial', () => {
+  const namespace = 'namespaces/slipway-verify-many';
+  let trial: Trial;
+
+  /** What kubelets and the controller of endpoints would do. */
+  async function startPods(trying: Promise<Trial>): Promise<void> {
+    const last = `/api/v1/${namespace}/pods/echo-${COUNT - 1}`;
+    while ((await hollow.ask('GET', last).catch(() => undefined)) === undefined) {
+      const ended = await Promise.race([delay(200, undefined), trying]);
+      if (ended) throw new Error(`${ended.problem}: ${ended.evidence}`);
+    }
+    const endpoints = { metadata: { name: 'echo' }, addressType: 'IPv4', endpoints: [{ addresses: ['10.244.0.2'] }] };
+    await hollow.ask('POST', `/apis/discovery.k8s.io/v1/${namespace}/endpointslices`, endpoints);
+    for (let i = 0; i < COUNT; i++) {
+      const status = { ...readiness('True'), phase: 'Running', podIP: `10.${128 + (i >> 8)}.${i & 255}.2` };
+      await hollow.ask('PATCH', `/api/v1/${namespace}/pods/echo-${i}/status`, { status });
+    }
+  }
+
+  beforeAll(async () => {
+    hollow.mute.add('echo-17');
+    // What is refused here stays so, and no pod has a network from which it could call.
+    const once: VerifyCheck = { ...execLogs, work: (...of) => execLogs.work!(...of).replace(/^PATIENCE=.*/m, 'PATIENCE=0') };
+    const runner = async () => ({ ...hollow.observer, run: async () => ({ code: 0, stdout: '', stderr: '' }) });
+    const trying = tryOut({ ...checking, runner }, { checks: [once], suffix: 'many' });
+    await startPods(trying);
+    trial = await trying;
+  });
+
+  test('finds all its pods, without a wait for each', async () => {
+    expect(trial.problem).toBeUndefined();
+    expect(names.filter((name) => trial.pods[name]!.address === undefined)).toEqual([]);
+    expect(await watches('pods')).toBeLessThanOrEqual(KUBECTL_BURST);
+  });
+
+  test('has the logs of every node but the one that refuses', () => {
+    const { findings } = execLogs.run({ ...checking, trial });
+    const { hosts, evidence } = findings!.find(({ what }) => what === 'kubectl logs does not work')!;
+    expect(hosts).toEqual(['w-17']);
+    expect(evidence).toMatch('echo-17');
+  });
+});
+
+test('of many nodes that leave, none is drained while another would still take its pods', async () => {
+  const limit = names.slice(-COUNT / 10);
+  const states = { [plane.name]: { ...emptyState, probes: { [NODES_PROBE.name]: await run(PRINT_NODES) } } };
+  const [first, ...drains] = drain({ dead: false, force: false, timeout: 1 }).plan({ ...planning, states, limit, observer: plane.name });
+  expect(drains.map(({ needs }) => needs)).toEqual(limit.map(() => [first!.id]));
+  await carryOut(first!);
+  const found = parseNodes(await run(PRINT_NODES))!;
+  expect(names.filter((name) => found.get(name)!.cordoned)).toEqual(limit);
+});
