@@ -2,7 +2,7 @@
 // the program as users run it. Binaries are a few bytes each: how fast they travel is the matter of bench:link.
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build, installDependencies, requireNode, root } from '../test/setup.mjs';
@@ -16,7 +16,7 @@ if (!process.env.SLIPWAY_BENCH_BUILT) await build();
 const PLANES = 3;
 const load = (path) => import(`../dist/src/${path}`);
 const [
-  { artefactsFor, kubernetesVersions },
+  { artefactsFor, newestPatches },
   { parseCluster },
   { gather, clusterId },
   { openState, stateDirectory },
@@ -46,6 +46,7 @@ const described = { date: today(), machine: machine(), versions: { node: process
 const { clusterFile, gathered, hostAt } = await import('./scale/answers.mjs');
 const { startServer } = await import('./scale/server.mjs');
 const { installedStates } = await helperOfTheTests();
+const [INSTALLED, NEWEST] = newestPatches().slice(-2);
 
 /** It is TypeScript, and not part of the product. */
 async function helperOfTheTests() {
@@ -75,7 +76,7 @@ async function fetchTokens(directory, env) {
     },
   };
   const store = createStore({ cacheDirectory: join(env.XDG_CACHE_HOME, 'slipway'), source, lockPath: join(directory, 'cluster.lock') });
-  await store.resolve(artefactsFor({ kubernetesVersion: kubernetesVersions.at(-1), arch: 'amd64' }));
+  for (const kubernetesVersion of [INSTALLED, NEWEST]) await store.resolve(artefactsFor({ kubernetesVersion, arch: 'amd64' }));
 }
 
 /** What is kept of certificates: never their bytes, so that none has to be issued. */
@@ -107,28 +108,39 @@ async function world(size) {
   };
   mkdirSync(env.XDG_CACHE_HOME, { mode: 0o700 });
   const hosts = Array.from({ length: size }, (_, i) => hostAt(i, PLANES));
-  const now = { hosts, states: undefined, version: kubernetesVersions.at(-1) };
+  const now = { hosts, states: undefined, version: INSTALLED };
   const server = await startServer(readFileSync(file('host')), now);
   const hostKey = readFileSync(file('host.pub'), 'utf8').trim();
   writeFileSync(file('known_hosts'), hosts.map(({ login }) => `[${login}]:${server.port} ${hostKey}\n`).join(''));
-  const text = clusterFile(hosts, { port: server.port, identityFile: file('id'), knownHosts: file('known_hosts') });
+  const text = clusterFile(hosts, { version: INSTALLED, port: server.port, identityFile: file('id'), knownHosts: file('known_hosts') });
   writeFileSync(file('cluster.yaml'), text);
   await fetchTokens(directory, env);
 
-  const lastLog = () => {
-    const logs = join(env.XDG_STATE_HOME, 'slipway/logs');
-    return readFileSync(join(logs, readdirSync(logs).sort().at(-1)), 'utf8')
+  const logs = join(env.XDG_STATE_HOME, 'slipway/logs');
+  const lastLog = () =>
+    readFileSync(join(logs, readdirSync(logs)[0]), 'utf8')
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line));
-  };
+  let installed;
   return {
     now,
+    /** Hosts, cluster file and state directory are as they were installed, whatever a run has made of them since. */
+    begin({ spec = '', reached = INSTALLED }) {
+      now.reached = reached;
+      writeFileSync(file('cluster.yaml'), `${text}  ${spec}\n`);
+      if (installed === undefined) return;
+      now.states = structuredClone(installed.states);
+      rmSync(installed.directory, { recursive: true, force: true });
+      cpSync(file('installed'), installed.directory, { recursive: true });
+    },
     async run(name, ...args) {
       const profile = process.env.SLIPWAY_BENCH_PROFILE
         ? ['--cpu-prof', `--cpu-prof-dir=${process.env.SLIPWAY_BENCH_PROFILE}/${name}-${size}`]
         : [];
       const command = [process.execPath, ...profile, join(root, 'bin/slipway.js'), ...args];
+      // Names do not tell the order of logs from the same second.
+      rmSync(logs, { recursive: true, force: true });
       const result = await measured(command, { name: `scale-${name}`, cwd: directory, env });
       await result.end();
       const finished = lastLog().findLast(({ code }) => code === 'run.finished');
@@ -149,9 +161,11 @@ async function world(size) {
       });
       if (!issued) await operator({ context, store, state }).local['make-shared']({ authorities, documents: DOCUMENTS });
       const inventory = issued ? state.inventory() : { ...state.inventory(), certificates: recordsFor(context) };
-      now.states = installedStates({ ...context, inventory, clusterId: await clusterId(state), manifests: undefined });
+      const states = installedStates({ ...context, inventory, clusterId: await clusterId(state), manifests: undefined });
       await state.close();
       if (!issued) writeFileSync(join(directoryOfState, 'inventory.json'), formatInventory(cluster.name, inventory), { mode: 0o600 });
+      cpSync(directoryOfState, file('installed'), { recursive: true });
+      installed = { states, directory: directoryOfState };
     },
     end() {
       server.stop();
@@ -160,34 +174,47 @@ async function world(size) {
   };
 }
 
-/** What is run, in this order; `change`: what becomes of the last host before. */
+const last = (names) => names.slice(-1);
+const aTenth = (names) => names.slice(-Math.ceil(names.length / 10));
+const joining = { args: (hosts) => ['join', ...hosts, '--yes'], change: (states, host) => delete states[host] };
+const leaving = { args: (hosts) => ['remove', ...hosts, '--yes'] };
+
+/**
+ * What is run, in this order. `whom` picks the hosts that it is about, `change` is what becomes of each before, `spec` is a line more in the cluster file, and
+ * `reached` the version that nodes have afterwards.
+ */
 const runs = {
   install: { title: 'an installation', args: () => ['apply', '--yes'] },
   again: { title: 'an apply after it', args: () => ['apply', '--yes'] },
   verify: { title: 'verify', args: () => ['verify'] },
   status: { title: 'status', args: () => ['status'] },
+  network: { title: 'verify --network', args: () => ['verify', '--network'] },
   repair: {
     title: 'a repair of one host',
-    args: (host) => ['repair', '--limit', host, '--yes'],
+    args: ([host]) => ['repair', '--limit', host, '--yes'],
     change: (states, host) => delete states[host].files['/etc/slipway/forwarding/ports'],
   },
-  join: { title: 'one more host', args: (host) => ['join', host, '--yes'], change: (states, host) => delete states[host] },
-  remove: { title: 'one host less', args: (host) => ['remove', host, '--yes'] },
+  join: { title: 'one more host', ...joining },
+  remove: { title: 'one host less', ...leaving },
+  grow: { title: 'a tenth of them join', ...joining, whom: aTenth },
+  shrink: { title: 'a tenth of them leave', ...leaving, whom: aTenth },
+  rollout: { title: 'a flag of all kubelets', args: () => ['apply', '--yes'], spec: 'components: { kubelet: { args: { v: 2 } } }' },
+  upgrade: { title: 'an upgrade', args: () => ['upgrade', '--to', NEWEST, '--skip-check', 'members', '--yes'], reached: NEWEST },
+  renew: { title: 'new certificates', args: () => ['certs', 'renew', '--yes'] },
 };
 
 const rows = [];
 console.log('hosts  run       processor   per host     memory   round trips      wall');
 for (const size of sizes) {
   const cluster = await world(size);
-  const last = `h-${size}`;
   try {
     if (only && !only.includes('install')) await cluster.install({ issued: false });
-    for (const [name, { title, args, change }] of Object.entries(runs)) {
+    for (const [name, { title, args, change, whom = last, ...rest }] of Object.entries(runs)) {
       if (only && !only.includes(name)) continue;
-      const before = cluster.now.states && structuredClone(cluster.now.states[last]);
-      change?.(cluster.now.states, last);
-      const { code, cpuSeconds, memory, seconds, roundTrips } = await cluster.run(name, ...args(last));
-      if (before) cluster.now.states[last] = before;
+      const hosts = whom(cluster.now.hosts.map((host) => host.name));
+      cluster.begin(rest);
+      for (const host of hosts) change?.(cluster.now.states, host);
+      const { code, cpuSeconds, memory, seconds, roundTrips } = await cluster.run(name, ...args(hosts));
       const row = {
         hosts: size,
         run: title,

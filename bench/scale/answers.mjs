@@ -24,7 +24,7 @@ export function hostAt(i, planes) {
   };
 }
 
-export function clusterFile(hosts, { port, identityFile, knownHosts }) {
+export function clusterFile(hosts, { version, port, identityFile, knownHosts }) {
   const lines = hosts.map(
     ({ name, login, address: own, isControlPlane }) =>
       `    - { name: ${name}, address: ${login}, privateAddress: ${own}${isControlPlane ? ', roles: [control-plane]' : ''} }\n`,
@@ -33,6 +33,7 @@ export function clusterFile(hosts, { port, identityFile, knownHosts }) {
 kind: Cluster
 metadata: { name: scale }
 spec:
+  kubernetes: { version: ${version} }
   ssh: { user: root, port: ${port}, identityFile: ${identityFile}, knownHosts: ${knownHosts} }
   network: { podCidr: ${POD_CIDR} }
   hosts:
@@ -62,7 +63,8 @@ export function gathered(host, { state, hosts, version }) {
 function stateText(host, { state, hosts, version }) {
   const units = Object.entries(state.units);
   const lines = (section, entries) => [`@${section}`, ...entries];
-  const probes = { ...state.probes };
+  const daemons = units.map(([name]) => name.replace('.service', '')).filter((name) => name.startsWith('kube'));
+  const probes = { ...state.probes, running: daemons.map((name) => `runs ${name} ${version}`).join('\n') };
   if (host.isControlPlane) {
     probes.nodes = [probes.nodes ?? '', nodesText(hosts, version)].join('\n');
     probes.members = [
@@ -171,7 +173,7 @@ export const wellBeing = (host, { hosts, version, script }) => {
 
 /** What the observer of a trial prints until it is told to end. */
 export function trial(script, hosts) {
-  const pods = [...new Set(script.match(/(?<=pod\/)echo-\d+/g))];
+  const pods = /^set -- .*/m.exec(script)[0].match(/echo-\d+/g);
   const on = (pod) => hosts[Number(pod.slice(5))];
   const work = {
     'exec-logs': [`exec ${pods.at(-1)} CoreDNS-1.0`, ...pods.map((pod) => `logs [pod/${pod}/echo] ready`)].join('\n'),
