@@ -46,9 +46,11 @@ export async function rehearse(
   const observer = observerOf(context);
   const running = versionsRunning(context);
   if (observer === undefined || (running.length === 1 && running[0] === context.versions.kubernetes)) return;
-  const outputTimes = outputTimesOf(observer, context.cluster.hosts.length);
-  const ask = async ({ name }: Host, checks: typeof upgradeChecks): Promise<ReadonlyMap<string, readonly string[]>> =>
-    answersIn((await (await runner(name)).run(scriptOf(checks), { timeoutMs: PATIENCE_MS, outputTimes, signal: stop })).stdout);
+  const ask = async (host: Host, checks: typeof upgradeChecks): Promise<ReadonlyMap<string, readonly string[]>> => {
+    const outputTimes = outputTimesOf(host, context.cluster.hosts.length);
+    const { stdout } = await (await runner(host.name)).run(scriptOf(checks), { timeoutMs: PATIENCE_MS, outputTimes, signal: stop });
+    return answersIn(stdout);
+  };
   const others = plannedHosts(context).filter((host) => host !== observer && nodesFrom(context.states[host.name]) !== undefined);
   const wanted = upgradeChecks.filter(({ id }) => !skipCheck.includes(id));
   const askerOf = (check: UpgradeCheck): UpgradeCheck => wanted.find(({ probe }) => probe !== undefined && probe === check.probe) ?? check;
