@@ -113,7 +113,6 @@ async function world(size) {
   const hostKey = readFileSync(file('host.pub'), 'utf8').trim();
   writeFileSync(file('known_hosts'), hosts.map(({ login }) => `[${login}]:${server.port} ${hostKey}\n`).join(''));
   const text = clusterFile(hosts, { version: INSTALLED, port: server.port, identityFile: file('id'), knownHosts: file('known_hosts') });
-  writeFileSync(file('cluster.yaml'), text);
   await fetchTokens(directory, env);
 
   const logs = join(env.XDG_STATE_HOME, 'slipway/logs');

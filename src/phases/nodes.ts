@@ -10,7 +10,7 @@ import { contains, isIPv4 } from '../config/addresses.ts';
 import { CONTROL_PLANE_TAINT, taintText } from '../config/taints.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import { digestOfWish, wantedDigest } from '../engine/plan.ts';
+import { digestOfWish } from '../engine/plan.ts';
 import { stepId, waiting, type Desired, type ScriptAction } from '../engine/step.ts';
 import { hasSettings, keysOf, linesOf, NODES_PROBE, nodesFrom, NODES_RECORD, registeredNodes, type NodeSettings } from '../view/nodes.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
@@ -57,13 +57,14 @@ interface Alike {
  * that have lost what they had get a step of their own, which is drift whatever is pending for the others.
  */
 function settingSteps(context: Context, observer: Host, { hosts: all, left }: Alike): Desired[] {
+  // However they are set.
+  const wishFor = (hosts: readonly Host[]): string => digestOfWish([hosts.map(({ name }) => name), settingsOf(hosts[0]!), left]);
   const stepFor = (hosts: readonly Host[], slug: string): Desired => ({
     id: stepId(observer.name, 'nodes', slug),
     host: observer.name,
     summary: `set labels and taints of ${several(hosts.map(({ name }) => name))}`,
     action: applySettings(hosts, left),
-    // However they are set.
-    wanted: digestOfWish([hosts.map(({ name }) => name), settingsOf(hosts[0]!), left]),
+    wanted: wishFor(hosts),
     // A node whose units do not come up is left out, and the others have theirs.
     needs: hosts.map(readyStep),
     after: [apiStep(observer), ...hosts.map(registerStep)],
@@ -74,7 +75,7 @@ function settingSteps(context: Context, observer: Host, { hosts: all, left }: Al
   const rest = all.filter((host) => !lost.includes(host));
   return [
     { ...stepFor(lost, `${name}/again`), drift: true },
-    ...(rest.length === 0 ? [] : [{ ...stepFor(rest, name), wanted: wantedDigest(stepFor(all, name)) }]),
+    ...(rest.length === 0 ? [] : [{ ...stepFor(rest, name), wanted: wishFor(all) }]),
   ];
 }
 

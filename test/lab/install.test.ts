@@ -11,6 +11,7 @@ import { loadCluster } from '../../src/config/load.ts';
 import type { Context } from '../../src/phases/context/context.ts';
 import { openCluster } from '../../src/verbs/open/cluster.ts';
 import { planning } from '../../src/verbs/planning.ts';
+import { binaryOf } from '../helpers/binaries.ts';
 import { hardeningOfControlPlane, hardeningOfWorker } from '../helpers/hardening.ts';
 import { well } from '../helpers/installed-lab.ts';
 import { installedStates } from '../helpers/installed-states.ts';
@@ -453,14 +454,5 @@ async function contextOf({ directory }: TestLab): Promise<Context> {
 
 /** kubectl as it was delivered, on this machine. */
 async function kubectlOf(lab: TestLab): Promise<string> {
-  const { defaultCacheDirectory } = await import('../../src/artifacts/directories.ts');
-  const { createStore } = await import('../../src/artifacts/store.ts');
-  const { goSource } = await import('../../src/artifacts/go/source.ts');
-  const { artefactsFor } = await import('../../src/artifacts/catalogue.ts');
-  const store = createStore({ cacheDirectory: defaultCacheDirectory(), source: goSource(), lockPath: join(lab.directory, 'cluster.lock') });
-  const arch = process.arch === 'arm64' ? 'arm64' : 'amd64';
-  const [kubectl] = await store.resolve(
-    artefactsFor({ kubernetesVersion: DEFAULT_KUBERNETES_VERSION, arch }).filter(({ name }) => name === 'kubectl'),
-  );
-  return store.path(kubectl!, 'kubectl');
+  return binaryOf('kubectl', DEFAULT_KUBERNETES_VERSION, { lockPath: join(lab.directory, 'cluster.lock') });
 }
