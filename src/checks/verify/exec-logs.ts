@@ -30,7 +30,7 @@ export const execLogs: VerifyCheck = {
         failing(node, 'kubectl logs does not work', {
           hint,
           evidence: errors
-            .filter((line) => errors.length === 1 || line.includes(name) || line.includes(node))
+            .filter((line) => errors.length === 1 || line.split(/[^\w.-]+/).some((word) => word === name || word === node))
             .slice(0, 2)
             .join('\n'),
         }),

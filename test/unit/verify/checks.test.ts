@@ -570,12 +570,12 @@ describe('kubectl logs and exec', () => {
   test('fail on the node they fail on', () => {
     const work = {
       'exec-logs':
-        'logs [pod/echo-0/echo] Started\nlogs [pod/echo-2/echo] Started\nlogs error: echo-1: dial tcp 10.0.0.21:10250: i/o timeout\nexec echo-2 CoreDNS-1.15.0',
+        'logs [pod/echo-0/echo] Started\nlogs [pod/echo-2/echo] Started\nlogs error: echo-10: refused\nlogs error: echo-1: dial tcp 10.0.0.21:10250: i/o timeout\nexec echo-2 CoreDNS-1.15.0',
     };
     expect(ask('exec-logs', { trial: trialOf({ work }) })).toMatchObject({
       ok: 'fail',
       message: 'w-1: kubectl logs does not work',
-      evidence: expect.stringContaining('10250'),
+      evidence: expect.stringMatching(/^.*echo-1:.*10250.*$/),
     });
   });
 });
