@@ -1,6 +1,7 @@
 // What a control plane is told to do for all nodes at once. kubectl has limits that three nodes never meet, and so has a command line.
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { upgradeChecks } from '../../src/checks/upgrade/index.ts';
 import { execLogs } from '../../src/checks/verify/exec-logs.ts';
 import { nodes as nodesCheck } from '../../src/checks/verify/nodes.ts';
 import { tryOut } from '../../src/checks/verify/trial.ts';
@@ -8,14 +9,17 @@ import type { CheckContext, Trial, VerifyCheck } from '../../src/checks/verify/v
 import { KUBECTL_BURST } from '../../src/components/topology.ts';
 import type { Host } from '../../src/config/cluster.ts';
 import { shellFor } from '../../src/engine/actions/index.ts';
+import type { EngineEvent } from '../../src/engine/events.ts';
 import { emptyState } from '../../src/engine/state.ts';
 import type { Desired } from '../../src/engine/step.ts';
 import type { Context } from '../../src/phases/context/context.ts';
 import { nodes as nodesPhase } from '../../src/phases/nodes.ts';
 import { drain } from '../../src/phases/remove/drain.ts';
+import { rehearse } from '../../src/verbs/guards/rehearsal.ts';
 import { NODES_PROBE, NODES_RECORD, parseNodes, PRINT_NODES } from '../../src/view/nodes.ts';
 import { hollowCluster, readiness, type HollowCluster } from '../helpers/hollow-cluster.ts';
 import { contextOf } from '../unit/phases/context.ts';
+import { going } from '../unit/phases/going.ts';
 import { context as checkContext } from '../unit/verify/situation.ts';
 
 const COUNT = Number(process.env['SLIPWAY_TEST_NODES'] ?? 300);
@@ -114,6 +118,43 @@ describe('the trial', () => {
     expect(hosts).toEqual(['w-17']);
     expect(evidence).toMatch('echo-17');
   });
+});
+
+test('an upgrade finds what pods would lose, on the nodes that it drains', async () => {
+  const pods = '/api/v1/namespaces/default/pods';
+  const make = (name: string, { nodeName = 'w-1', kind = 'ReplicaSet', volume = { emptyDir: {} } as object }): Promise<string> =>
+    hollow.ask('POST', pods, {
+      metadata: { name, ownerReferences: kind === '' ? [] : [{ apiVersion: 'apps/v1', kind, name, uid: name, controller: true }] },
+      spec: { nodeName, containers: [{ name, image: 'pause' }], volumes: [{ name, ...volume }] },
+    });
+  await hollow.ask('POST', '/api/v1/namespaces/default/serviceaccounts', { metadata: { name: 'default' } });
+  await hollow.ask('POST', '/api/v1/persistentvolumes', {
+    metadata: { name: 'disk' },
+    spec: {
+      capacity: { storage: '1Gi' },
+      accessModes: ['ReadWriteOnce'],
+      hostPath: { path: '/disk' },
+      claimRef: { namespace: 'default', name: 'disk' },
+    },
+  });
+  await make('alone', { nodeName: 'w-2', kind: '', volume: { emptyDir: { medium: 'Memory' } } });
+  await make('elsewhere', { nodeName: 'w-3', kind: '' });
+  await make('done', { kind: '' });
+  await hollow.ask('PATCH', `${pods}/done/status`, { status: { phase: 'Succeeded' } });
+  await make('agent', { kind: 'DaemonSet' });
+  await make('cache', {});
+  await make('db', { volume: { persistentVolumeClaim: { claimName: 'disk' } } });
+  await make('web', { volume: { persistentVolumeClaim: { claimName: 'remote' } } });
+
+  const told: string[] = [];
+  const rehearsal = rehearse(going('1.36.3', '1.37.2'), {
+    runner: async () => hollow.observer,
+    emit: (event: EngineEvent) => void (event.code === 'warning' && told.push(event.message)),
+    skipCheck: upgradeChecks.filter(({ ofDrains }) => !ofDrains).map(({ id }) => id),
+    stop: new AbortController().signal,
+  });
+  await expect(rehearsal).rejects.toMatchObject({ code: 'UPGRADE_LONE_PODS', message: expect.stringContaining('default/alone on w-2') });
+  expect(told).toEqual([expect.stringMatching(/emptyDir.*: default\/cache$/), expect.stringContaining(': default/db has to wait')]);
 });
 
 test('of many nodes that leave, none is drained while another would still take its pods', async () => {

@@ -11,6 +11,7 @@ export const budgets: UpgradeCheck = {
   id: 'budgets',
   title: 'Disruption budgets let pods leave their nodes',
   probe: `${HELD_PODS}s_held`,
+  ofDrains: true,
   run({ drained, told }) {
     const held = heldPods(told).filter(({ node }) => drained.includes(node));
     return [...groupBy(held, ({ budget }) => budget)].map(([budget, pods]) => {

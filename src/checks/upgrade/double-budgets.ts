@@ -8,6 +8,7 @@ export const doubleBudgets: UpgradeCheck = {
   id: 'double-budgets',
   title: 'No pod that has to move is under more than one disruption budget',
   probe: GUARDED_PODS,
+  ofDrains: true,
   run({ drained, told }) {
     const moving = guardedPods(told).filter(({ node }) => drained.includes(node));
     const doubled = [...groupBy(moving, ({ pod }) => pod)]

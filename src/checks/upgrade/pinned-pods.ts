@@ -14,6 +14,7 @@ export const pinnedPods: UpgradeCheck = {
   id: 'pinned-pods',
   title: 'Pods under a disruption budget have another node to go to',
   probe: GUARDED_PODS,
+  ofDrains: true,
   run({ drained, batches, told, ...observed }) {
     const nodes = registeredNodes(observed);
     const pods = guardedPods(told)

@@ -29,8 +29,10 @@ export interface Rehearsal extends Observed {
 
 /** An error is something at which the upgrade would get stuck, a warning something that people should know before. */
 export interface UpgradeCheck extends Check<Rehearsal> {
-  /** What is asked on the observer, which may ask the API and etcd. Checks that have the same one share its answer. */
+  /** What is asked on the observer, which may ask the API and etcd; its arguments are `drained`. Checks that have the same one share its answer. */
   probe?: Shell;
+  /** It is left out where no node is drained. */
+  ofDrains?: boolean;
   /** Each API server knows something else: all control planes are asked. */
   everywhere?: boolean;
 }

@@ -17,19 +17,20 @@ const MARK = '@check';
 /** Before what a question that failed said at its end. */
 const FAILED = '@failed ';
 
-/** Some questions are asked for every budget or webhook, and others list all pods. */
+/** Some questions are asked for every budget, webhook or node. */
 const PATIENCE_MS = 15 * 60_000;
 
 /** Every question in one script. */
-const scriptOf = (checks: typeof upgradeChecks): Shell =>
+const scriptOf = (checks: typeof upgradeChecks, drained: readonly string[]): Shell =>
   [
     'exec 3>&1',
+    sh`set -- ${drained}`,
     ...checks.map(
       ({ id, probe = ':' }) => `${sh`echo ${`${MARK} ${id}`}`}
 s_ask() {
 ${probe}
 }
-s_said=$(s_ask 2>&1 >&3 </dev/null) || :
+s_said=$(s_ask "$@" 2>&1 >&3 </dev/null) || :
 [ -z "$s_said" ] || printf '${FAILED}%.200s\\n' "$(printf '%s\\n' "$s_said" | tail -n 1)"`,
     ),
   ].join('\n');
@@ -46,13 +47,16 @@ export async function rehearse(
   const observer = observerOf(context);
   const running = versionsRunning(context);
   if (observer === undefined || (running.length === 1 && running[0] === context.versions.kubernetes)) return;
+  const drained = drainedNodes(context).map(({ name }) => name);
   const ask = async (host: Host, checks: typeof upgradeChecks): Promise<ReadonlyMap<string, readonly string[]>> => {
     const outputTimes = outputTimesOf(host, context.cluster.hosts.length);
-    const { stdout } = await (await runner(host.name)).run(scriptOf(checks), { timeoutMs: PATIENCE_MS, outputTimes, signal: stop });
+    const { stdout } = await (
+      await runner(host.name)
+    ).run(scriptOf(checks, drained), { timeoutMs: PATIENCE_MS, outputTimes, signal: stop });
     return answersIn(stdout);
   };
   const others = plannedHosts(context).filter((host) => host !== observer && nodesFrom(context.states[host.name]) !== undefined);
-  const wanted = upgradeChecks.filter(({ id }) => !skipCheck.includes(id));
+  const wanted = upgradeChecks.filter(({ id, ofDrains }) => !skipCheck.includes(id) && (!ofDrains || drained.length > 0));
   const askerOf = (check: UpgradeCheck): UpgradeCheck => wanted.find(({ probe }) => probe !== undefined && probe === check.probe) ?? check;
   const asking = wanted.filter((check) => askerOf(check) === check);
   const everywhere = asking.filter((check) => check.everywhere);
@@ -60,7 +64,7 @@ export async function rehearse(
   const { cluster, states, facts, versions, inventory, now } = context;
   const known = {
     ...{ cluster, states, facts, inventory, now, to: versions.kubernetes },
-    drained: drainedNodes(context).map(({ name }) => name),
+    drained,
     batches: drainedBatches(context),
     planned: plannedHosts(context),
     awaiting: plannedHosts(context).filter((host) => !artefactNames(context, host).every((name) => isDelivered(context, host, name))),

@@ -33,13 +33,13 @@ const healthy = `@check members\n[{"endpoint":"https://${address}:2379","health"
 
 describe('the rehearsal of an upgrade', () => {
   test('finds nothing in a cluster that is well', async () => {
-    const well = '@check budgets\nelsewhere default/web-1 web 2 2 2\n@check lone-pods\nSucceeded w-1 default/done\nRunning - default/x\n';
+    const well = '@check budgets\nelsewhere default/web-1 web 2 2 2\n@check lone-pods\nalone w-1 slipway-verify-abc/echo-1\n';
     expect(await rehearsed(well)).toEqual({ refused: [], told: [] });
   });
 
   test.each([
     ['UPGRADE_BUDGETS', '@check budgets\nw-1 default/web-1 web 2 2 2\nw-2 default/web-2 web 2 2 2\n'],
-    ['UPGRADE_LONE_PODS', '@check lone-pods\nRunning w-1 default/alone\n'],
+    ['UPGRADE_LONE_PODS', '@check lone-pods\nalone w-1 default/alone\n'],
     ['UPGRADE_WEBHOOKS', '@check webhooks\nwebhook policy/gate gate deployments,pods,\n'],
     ['UPGRADE_MEMBERS', `@check members\n[{"endpoint":"https://${address}:2379","health":false}]\n`],
     ['UPGRADE_STORED_VERSIONS', '@check stored-versions\nscheduling.k8s.io/v1alpha2 workloads\n'],
@@ -112,7 +112,7 @@ describe('the rehearsal of an upgrade', () => {
   });
 
   test('leaves out the check that is named, and no other', async () => {
-    const printed = '@check budgets\nw-1 storage/manager-1 manager-1 1 1 1\n@check lone-pods\nRunning w-1 default/alone\n';
+    const printed = '@check budgets\nw-1 storage/manager-1 manager-1 1 1 1\n@check lone-pods\nalone w-1 default/alone\n';
     expect((await rehearsed(printed, undefined, ['budgets'])).refused).toEqual(['UPGRADE_LONE_PODS']);
   });
 
@@ -122,25 +122,23 @@ describe('the rehearsal of an upgrade', () => {
     ['cordoned, and it is tainted itself', 'cordoned w-2 yes\ntaint w-1 dedicated=batch:NoSchedule', false],
     ['cordoned by an upgrade', 'cordoned w-2 yes\nupgraded w-2 yes\ntaint w-2 node.kubernetes.io/unschedulable=:NoSchedule', true],
     ['only avoided', 'taint w-2 slow=yes:PreferNoSchedule', true],
-  ])('knows whether the pods of a worker move where the only other one is %s', async (_, lines, moves) => {
+  ])('knows whether the pods of a worker move where the only other one is %s', (_, lines, moves) => {
     const context = going('1.36.3', '1.37.2');
     const state = context.states['cp-1']!;
     const probes = { ...state.probes, [NODES_PROBE.name]: `${state.probes[NODES_PROBE.name]}\n${lines}` };
     const changed = { ...context, states: { ...context.states, 'cp-1': { ...state, probes } } };
-    const { refused } = await rehearsed('@check lone-pods\nRunning w-1 default/alone\n', changed);
-    expect(refused).toEqual(moves ? ['UPGRADE_LONE_PODS'] : []);
+    expect(drainedBatches(changed).flat().includes('w-1')).toBe(moves);
   });
 
   test.each([
     ['a taint that it has not', 'dedicated=batch:NoSchedule', false],
     ['its own taint', 'node-role.kubernetes.io/control-plane=:NoSchedule', true],
-  ])('knows whether the pods of a control plane move where all others have %s', async (_, taint, moves) => {
+  ])('knows whether the pods of a control plane move where all others have %s', (_, taint, moves) => {
     const context = going('1.36.3', '1.37.2');
     const state = context.states['cp-1']!;
     const probes = { ...state.probes, [NODES_PROBE.name]: `${state.probes[NODES_PROBE.name]}\ntaint w-1 ${taint}\ntaint w-2 ${taint}` };
     const changed = { ...context, states: { ...context.states, 'cp-1': { ...state, probes } } };
-    const { refused } = await rehearsed('@check lone-pods\nRunning cp-1 default/alone\n', changed);
-    expect(refused).toEqual(moves ? ['UPGRADE_LONE_PODS'] : []);
+    expect(drainedBatches(changed).flat().includes('cp-1')).toBe(moves);
   });
 
   test('does not ask for pods to move where a patch leaves them', async () => {
@@ -165,6 +163,7 @@ describe('the rehearsal of an upgrade', () => {
       refused: [],
       told: [
         'nobody could tell whether this is so: Every pod that has to move has a controller (connection refused)',
+        'nobody could tell whether this is so: Pods that have to move leave no files behind (connection refused)',
         'the disruption budget default/web wants 1 healthy pods, and of 2 there are 1 now: default/web-1 on w-1 cannot leave before there are more',
       ],
     });
@@ -185,7 +184,7 @@ describe('the rehearsal of an upgrade', () => {
 
   test('names pods whose files stay behind, where pods have to move', async () => {
     const files =
-      '@check local-files\nlocal default/disk\nempty w-1 default/cache\nclaim w-1 default/db default/disk\nclaim w-1 default/web default/remote\n';
+      '@check lone-pods\nlocal default/disk\nempty w-1 default/cache\nclaim w-1 default/db default/disk\nclaim w-1 default/web default/remote\n';
     expect((await rehearsed(files)).told).toEqual([
       'what is in emptyDir volumes is lost when its pod moves: default/cache',
       'volumes on the disk of a node do not move: default/db has to wait for its node',
