@@ -1,6 +1,7 @@
 import type { Playbook } from '../src/engine/phase.ts';
 import type { Context } from '../src/phases/context/context.ts';
 import { etcdSpace } from '../src/phases/etcd-space.ts';
+import { reconnect } from '../src/phases/reconnect.ts';
 import { isDrift, refuseLostMembers } from '../src/phases/steps/drift.ts';
 import { startStopped } from '../src/phases/start-stopped.ts';
 import { refuseUnknownVersions } from '../src/verbs/guards/versions.ts';
@@ -12,7 +13,7 @@ import { apply, checksButVersions } from './apply.ts';
 export const repair: Playbook<Context, OpenCluster> = {
   verb: 'repair',
   checks: [refuseLostMembers, refuseUnknownVersions, ...checksButVersions],
-  phases: [startStopped, etcdSpace, ...apply.phases],
+  phases: [startStopped, etcdSpace, ...apply.phases, reconnect],
   planChecks: apply.planChecks,
   only: isDrift,
   verification: whatWasMendedWorks,

@@ -33,6 +33,7 @@ export function containerdPlace({ containerdBeside }: Pick<Facts, 'containerdBes
 /** Has a directory for each container of a pod that runs, with its config.json and init.pid. */
 export const tasksIn = (state: string): string => `${state}/io.containerd.runtime.v2.task/k8s.io`;
 export const ALL_TASKS = [usual, beside].map(({ state }) => tasksIn(state));
+export const ALL_SOCKETS = [usual.socket, beside.socket];
 
 /** ctr of this host, as shell text, for the namespace of Kubernetes and whichever of the places is taken. */
 export const CTR = `${BIN}/ctr --address=$(ls ${quote(beside.socket)} 2>/dev/null || echo ${quote(usual.socket)}) -n k8s.io`;

@@ -33,6 +33,8 @@ const managers = {
 
 /** What every boot takes away: whether pods are still in that network is for flanneld to say. */
 export const CNI_CONFIG = '/etc/cni/net.d/10-slipway.conflist';
+/** Where flanneld tells the node's part of the pod network. */
+export const SUBNET_FILE = '/run/flannel/subnet.env';
 /** Where host-local has a file for each address that a pod has. */
 export const LEASES = '/var/lib/cni/networks/slipway';
 const AT_BOOT = '/etc/tmpfiles.d/slipway-cni.conf';

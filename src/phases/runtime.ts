@@ -16,7 +16,7 @@ import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { artefactVersion } from './deliver-artifacts.ts';
 import { install, installOn, stepsOf, type Installation } from './steps/install.ts';
 import { rolledOut } from './rollout/index.ts';
-import { deliveryStep, fileStep, unitStep } from './steps/step-ids.ts';
+import { deliveryStep, fileStep, remadeStep, unitStep } from './steps/step-ids.ts';
 
 export const runtime: Phase<Context> = {
   id: 'runtime',
@@ -106,6 +106,7 @@ ${pinned('s_ctr')} | grep -xF "$s_others" | while read -r s_i; do s_ctr images l
     // The image is the wish, however it is imported.
     wanted: digestOfWish(reference),
     needs: [deliveryStep(host, name), unitStep(host, containerd)],
+    after: [remadeStep(host, containerd)],
     lane: 'images',
   };
 }

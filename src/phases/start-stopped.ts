@@ -6,6 +6,7 @@ import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { endedUnits } from './issue-certificates.ts';
 import { isRecordOf } from './steps/drift.ts';
 import { installOn } from './steps/install.ts';
+import { runsAgainStep } from './steps/step-ids.ts';
 import { RESTARTS, running } from './rollout/turn.ts';
 
 /** Other settings are a wish of the cluster file, and for apply; that something runs is none. */
@@ -34,7 +35,7 @@ export const startStopped: Phase<Context> = {
             action: { kind: 'script', script: sh`systemctl reset-failed ${name} 2>/dev/null || :\nsystemctl start --no-block ${name}` },
           },
           {
-            id: stepId(host.name, component.name, 'runs-again'),
+            id: runsAgainStep(host, component),
             host: host.name,
             summary: `wait until ${name} is up`,
             action: {

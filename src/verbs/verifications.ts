@@ -4,6 +4,7 @@ import type { Ended } from '../engine/phase.ts';
 import { keepingAddons } from '../phases/addons.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
 import { keepingVersions } from '../phases/context/versions.ts';
+import { reconnect } from '../phases/reconnect.ts';
 import { ours } from '../phases/reset/ours.ts';
 import { registerStep, revivedStep, unitStep } from '../phases/steps/step-ids.ts';
 import { warnOfLiveEdits } from './live-edits.ts';
@@ -32,8 +33,10 @@ export const theRestWorks: Verification = async ({ context, steps }, open) => {
 /** Pods that try everything out would be more of a disturbance than most repairs; a node that was away is told by nothing less. */
 export const whatWasMendedWorks: Verification = async ({ context, steps, readAgain }, open) => {
   warnOfLiveEdits({ context, steps }, open);
-  const nodesConcerned = steps.some(({ id, host }) =>
-    [unitStep({ name: host }, kubelet), registerStep({ name: host }), revivedStep({ name: host }, 'node')].includes(id),
+  const nodesConcerned = steps.some(
+    ({ id, host, phase }) =>
+      phase === reconnect.id ||
+      [unitStep({ name: host }, kubelet), registerStep({ name: host }), revivedStep({ name: host }, 'node')].includes(id),
   );
   const now = steps.length > 0 && !nodesConcerned ? await readAgain() : context;
   await verifyCluster(open, { context: withNewCertificates(keepingAddons(now), open), quick: !nodesConcerned });

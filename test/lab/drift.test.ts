@@ -2,9 +2,11 @@ import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
+import { LEASES } from '../../src/components/flanneld.ts';
 import { DELETED, mended, MIXTURE } from '../helpers/hands.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
 import type { TestLab } from '../helpers/lab.ts';
+import { callServer, startServer } from '../helpers/server-pod.ts';
 
 const UNITS = 'containerd kubelet kube-proxy flanneld api-endpoint slipway-forwarding';
 const started = `systemctl show -p Id -p ActiveEnterTimestampMonotonic -p MainPID ${UNITS.split(' ')
@@ -80,6 +82,22 @@ describe('drift', () => {
       '',
     );
     await lab.ok('repair', '--yes');
+  });
+
+  test('of a pod network that was cleaned away, as forums advise, is mended under pods that go on running', async () => {
+    const address = await startServer(lab, 'server');
+    await lab.on('w-1', 'ip link delete cni0; rm -r /var/lib/cni /run/flannel; mv /etc/cni /tmp/cni');
+    await lab.on('w-2', 'rm /run/containerd/containerd.sock');
+    await expect(callServer(lab, address)).rejects.toThrow();
+    await lab.on('cp-1', 'ip route flush root 10.244.0.0/16');
+
+    await lab.ok('repair', '--yes');
+    await callServer(lab, address);
+    expect(await lab.kubectl('get pod server -o jsonpath={..restartCount}')).toBe('0');
+    // The plugins take the file for one of their own.
+    expect(await lab.on('w-1', `ls ${LEASES}`)).toMatch(new RegExp(`^${address}$`, 'm'));
+    await lab.kubectl('delete pod server');
+    expect(await lab.on('w-1', `ls ${LEASES}`)).not.toMatch(new RegExp(`^${address}$`, 'm'));
   });
 
   test('a node that was deleted from the API is registered again, and its pods talk', async () => {

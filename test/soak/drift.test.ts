@@ -1,11 +1,13 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { sh } from '../../src/base/quote.ts';
 import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
+import { LEASES } from '../../src/components/flanneld.ts';
 import { KUBECTL } from '../../src/components/topology.ts';
 import { quota, verify } from '../helpers/breakages.ts';
 import { mended, ROUNDS } from '../helpers/hands.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
 import type { TestLab } from '../helpers/lab.ts';
+import { callServer, startServer } from '../helpers/server-pod.ts';
 
 let lab: TestLab;
 beforeAll(async () => {
@@ -29,6 +31,25 @@ test('pods of CoreDNS that have read an edited Corefile, and read no other, answ
   expect(Object.keys((await verify(lab, '--wait', '30')).failed)).toEqual(['dns']);
   await lab.ok('repair', '--yes');
   expect((await verify(lab)).failed).toEqual({});
+  expect((await lab.ok('status', '--drift')).stdout).toContain('No drift');
+});
+
+test('a pod that was taken off the bridge is named, though new ones work, and connected again', async () => {
+  const address = await startServer(lab, 'server');
+  await lab.on('w-1', 'for link in $(ls /sys/class/net/cni0/brif); do ip link set $link nomaster; done');
+  expect((await verify(lab)).failed['pod-links']?.message).toMatch(/^w-1: cut off from the bridge cni0: default\/server/);
+  await lab.ok('repair', '--yes');
+  await callServer(lab, address);
+});
+
+test('of two pods with one address none is ended, and one is named', async () => {
+  const address = await startServer(lab, 'first');
+  const before = address.replace(/\d+$/, (last) => String(Number(last) - 1));
+  await lab.on('w-1', `cd ${LEASES}; rm ${address}; printf ${before} >last_reserved_ip.0`);
+  expect(await startServer(lab, 'second')).toBe(address);
+  const { exitCode, stderr } = await lab.slipway('repair', '--yes');
+  expect([exitCode, stderr]).toEqual([1, expect.stringContaining('with an address that another pod was given: default/first')]);
+  await lab.kubectl('delete pod first');
   expect((await lab.ok('status', '--drift')).stdout).toContain('No drift');
 });
 

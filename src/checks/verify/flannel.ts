@@ -1,5 +1,5 @@
 import { count } from '../../base/words.ts';
-import { flannelLinks } from '../../components/flanneld.ts';
+import { flannelLinks, SUBNET_FILE } from '../../components/flanneld.ts';
 import { sha256Of } from '../../base/digest.ts';
 import { groupBy } from '../../base/group.ts';
 import { once } from '../../base/once.ts';
@@ -37,8 +37,8 @@ export const flannel: VerifyCheck = {
         : '';
     const others = hasOneRoute(cluster) ? Math.min(1, peers.length) : peers.length;
     return `s_end=$(($(date +%s) + ${patience}))
-until [ -s /run/flannel/subnet.env ] && ${known}[ "$(${routes} | grep -vc 'dev cni0')" -ge ${others} ] || [ "$(date +%s)" -ge "$s_end" ]; do sleep 0.3; done
-cat /run/flannel/subnet.env
+until [ -s ${SUBNET_FILE} ] && ${known}[ "$(${routes} | grep -vc 'dev cni0')" -ge ${others} ] || [ "$(date +%s)" -ge "$s_end" ]; do sleep 0.3; done
+cat ${SUBNET_FILE}
 echo '@routes'; ${routes}
 echo '@device'; ${flannelLinks[backend] ? `ip -d -o link show dev ${flannelLinks[backend]}` : ':'}
 echo '@fdb'; ${backend === 'vxlan' ? `bridge fdb show dev ${flannelLinks.vxlan}` : ':'}`;
@@ -134,10 +134,8 @@ function judge(view: View, all: Together, context: CheckContext): VerifyFinding[
   const device = flannelLinks[backend];
   if (view.subnet === undefined)
     return [
-      failing(name, 'flanneld has no pod subnet (/run/flannel/subnet.env)', {
-        hint: leasesInEtcd(context.cluster)
-          ? 'flanneld takes its subnet from etcd: journalctl -u flanneld'
-          : 'flanneld waits for the node’s pod CIDR, which the controller manager gives: journalctl -u flanneld',
+      failing(name, `flanneld has no pod subnet (${SUBNET_FILE})`, {
+        hint: `flanneld gets it from ${leasesInEtcd(context.cluster) ? 'etcd' : 'the controller manager, as the node’s pod CIDR'}: journalctl -u flanneld; if the file was deleted, slipway repair`,
       }),
     ];
   const hint = 'flanneld puts it back when it is restarted: systemctl restart flanneld';

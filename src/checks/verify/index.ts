@@ -22,6 +22,7 @@ import { metrics } from './metrics.ts';
 import { nodes } from './nodes.ts';
 import { outside } from './outside.ts';
 import { packetSize } from './packet-size.ts';
+import { podLinks } from './pod-links.ts';
 import { podNetwork } from './pod-network.ts';
 import { pods } from './pods.ts';
 import { privileged } from './privileged.ts';
@@ -57,6 +58,7 @@ export const verifyChecks: readonly VerifyCheck[] = [
   kubelet,
   nodes,
   flannel,
+  podLinks,
   kubeProxy,
   forwarding,
   coredns,

@@ -8,7 +8,7 @@ const signs: readonly (readonly [RegExp, string])[] = [
   [NEVER_PULLED, imageWithheld('image-coredns')],
   [
     /cni|network plugin|failed to set up(?: pod)? network/i,
-    'the pod network cannot be set up: look at flanneld and /etc/cni/net.d on the host',
+    'the pod network cannot be set up: look at flanneld and /etc/cni/net.d on the host; slipway repair puts back what was deleted',
   ],
   [/OutOfpods|Outof/, 'the node is full'],
   [/does not run/, 'look at what the units check says'],

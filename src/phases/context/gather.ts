@@ -25,7 +25,9 @@ import type { Context } from './context.ts';
 import { CNI_PLUGINS, MIRRORS_PROBE } from '../../components/containerd.ts';
 import { ownedRoots } from '../steps/install.ts';
 import { identityFiles, STAGES_PROBE } from './identity.ts';
+import { DAEMON_FILES_PROBE } from '../../view/daemon-files.ts';
 import { DNS_CACHE_PODS_PROBE } from '../../view/dns-cache-pods.ts';
+import { LOOSE_PODS_PROBE } from '../../view/loose-pods.ts';
 import { OBJECTS_PROBE } from '../../view/objects.ts';
 import { FLANNEL_STORE_PROBE } from '../flannel-store.ts';
 import { IDENTITY_PROBE } from '../../view/kubelet-identity.ts';
@@ -356,6 +358,8 @@ const inspectRequest: InspectRequest = {
     CERTIFICATES_PROBE,
     MIRRORS_PROBE,
     DNS_CACHE_PODS_PROBE,
+    DAEMON_FILES_PROBE,
+    LOOSE_PODS_PROBE,
   ),
   questions: scriptsOf(IMAGES_PROBE, OBJECTS_PROBE, NODES_PROBE, MEMBERS_PROBE, FLANNEL_STORE_PROBE),
 };

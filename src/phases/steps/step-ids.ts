@@ -33,6 +33,10 @@ export const unitStep = (host: Named, component: Named): StepId => stepId(host.n
 export const servesStep = (host: Named, component: Named): StepId => stepId(host.name, component.name, 'serves');
 /** What ran with certificates that have ended runs anew. */
 export const revivedStep = (host: Named, part: 'servers' | 'node'): StepId => stepId(host.name, 'revive', part);
+/** A daemon is up again that was restarted for what it had lost. */
+export const remadeStep = (host: Named, component: Named): StepId => stepId(host.name, component.name, 'remade');
+/** One that was stopped is up, with the settings that it had. */
+export const runsAgainStep = (host: Named, component: Named): StepId => stepId(host.name, component.name, 'runs-again');
 /** The new member of etcd votes, and answers clients. `by`: the control plane that sees to it. */
 export const promotedStep = (by: Named, host: Named): StepId => stepId(by.name, 'etcd', `promote-${host.name}`);
 /** The load balancer of the host has read its list again. */

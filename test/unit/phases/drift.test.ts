@@ -2,16 +2,18 @@ import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { repair } from '../../../playbooks/repair.ts';
 import { sha256Of } from '../../../src/base/digest.ts';
-import { etcdStore } from '../../../src/components/flanneld.ts';
+import { CNI_CONFIG, etcdStore, SUBNET_FILE } from '../../../src/components/flanneld.ts';
 import { parseManifests } from '../../../src/config/manifests.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
+import { reconnect } from '../../../src/phases/reconnect.ts';
 import { refuseLostMembers } from '../../../src/phases/steps/drift.ts';
-import { packageStep } from '../../../src/phases/steps/step-ids.ts';
+import { apiStep, packageStep } from '../../../src/phases/steps/step-ids.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { certificatesOf } from '../../../src/phases/issue-certificates.ts';
 import type { CertificateSpec } from '../../../src/pki/types.ts';
 import { driftOf } from '../../../src/verbs/drift.ts';
+import { DAEMON_FILES_PROBE } from '../../../src/view/daemon-files.ts';
 import { contextOf } from './context.ts';
 import { digest, installed } from './installed.ts';
 
@@ -43,6 +45,63 @@ const without =
 describe('drift', () => {
   test('is not there on hosts as they were left', () => {
     expect(drift(cluster({}))).toEqual([]);
+  });
+
+  describe('of what daemons make at their start', () => {
+    const SOCKET = '/run/containerd/containerd.sock';
+    const missing =
+      (path: string): Change =>
+      (state) => ({ ...state, probes: { ...state.probes, [DAEMON_FILES_PROBE.name]: path } });
+    const ids = (context: Context): string[] => stepsOf(context).map(({ id }) => id);
+
+    test.each([
+      [SOCKET, ['w-1/containerd/remake']],
+      [SUBNET_FILE, ['w-1/flanneld/remake']],
+      [CNI_CONFIG, ['w-1/containerd/remake', 'w-1/flanneld/remake']],
+      ['/run/slipway-containerd/containerd.sock', []],
+    ])('restarts those that need %s, whatever is pending', (path, restarts) => {
+      const hosts = { 'w-1': missing(path) };
+      expect(ids(cluster({ hosts }))).toEqual(restarts);
+      expect(ids(cluster({ hosts, now: '  components: { flanneld: { args: { v: "2" } } }' }))).toEqual(restarts);
+    });
+
+    test('is none of a daemon that does not run', () => {
+      const stopped: Change = (state) => unit('containerd.service', { active: 'inactive' })(missing(SOCKET)(state));
+      expect(ids(cluster({ hosts: { 'w-1': stopped } }))).not.toContain('w-1/containerd/remake');
+    });
+
+    test('waits for the files that the daemon reads', () => {
+      const both: Change = (state) => without('/etc/containerd/config.toml')(missing(SOCKET)(state));
+      const [write, restart] = stepsOf(cluster({ hosts: { 'w-1': both } }));
+      expect(restart).toMatchObject({ id: 'w-1/containerd/remake', needs: [write!.id] });
+    });
+
+    test('keeps images back until containerd is up again, and flanneld until the API is', () => {
+      const unpinned: Change = (state) => missing(CNI_CONFIG)({ ...state, probes: { ...state.probes, images: '' } });
+      const steps = stepsOf(cluster({ hosts: { 'cp-1': unit('kube-apiserver.service', { active: 'inactive' }), 'w-1': unpinned } }));
+      const needs = Object.fromEntries(steps.map((step) => [step.id, step.needs]));
+      expect(needs['w-1/runtime/image-pause']).toContain('w-1/containerd/remade');
+      expect(needs['w-1/flanneld/remake']).toContain(apiStep({ name: 'cp-1' }));
+    });
+
+    test('does not get in the way of a node that registers again', () => {
+      const told: Change = (state) => ({ ...state, probes: { ...state.probes, nodes: `${state.probes['nodes']!}\nunleased w-1 yes` } });
+      const steps = stepsOf(cluster({ hosts: { 'cp-1': told, 'w-1': missing(SUBNET_FILE) } }));
+      expect(steps.at(-1)).toMatchObject({ id: 'w-1/flanneld/remake', needs: ['w-1/nodes/register'] });
+    });
+
+    test('is a link without routes, unless there is no other node to lead to', () => {
+      const told: Change = (state) => ({
+        ...state,
+        probes: { ...state.probes, nodes: `${state.probes['nodes']!}\nready cp-1 True\nready w-1 True` },
+      });
+      const context = cluster({ hosts: { 'cp-1': told } });
+      const own = context.facts['cp-1']!;
+      const interfaces = [...own.interfaces, { ...own.interfaces[0]!, name: 'flannel.1' }];
+      const unrouted = { ...context, facts: { ...context.facts, 'cp-1': { ...own, interfaces } } };
+      expect(ids(unrouted)).toEqual(['cp-1/flanneld/remake']);
+      expect(reconnect.plan({ ...unrouted, cluster: { ...context.cluster, hosts: context.cluster.hosts.slice(0, 1) } })).toEqual([]);
+    });
   });
 
   test('is a Secret of ours that somebody deleted', () => {
@@ -214,7 +273,8 @@ describe('drift', () => {
       const context = cluster({ hosts: { 'cp-1': told } });
       const facts = context.facts['w-1']!;
       const bridge = { name: 'cni0', mac: '', mtu: 1450, up: true, addresses: [{ address: '10.244.1.1', prefix: 24 }] };
-      const bridged = { ...context.facts, 'w-1': { ...facts, interfaces: [...facts.interfaces, bridge] } };
+      const routes = [...facts.routes, { destination: '10.244.1.0/24', via: undefined, device: 'cni0', source: '10.244.1.1' }];
+      const bridged = { ...context.facts, 'w-1': { ...facts, routes, interfaces: [...facts.interfaces, bridge] } };
       return stepsOf({ ...context, facts: bridged }).map(({ id }) => id);
     };
     expect(['10.244.1.0/24', '10.244.3.0/24'].map(repairs)).toEqual([[], ['w-1/nodes/register']]);

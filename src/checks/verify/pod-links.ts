@@ -1,0 +1,33 @@
+import { groupBy } from '../../base/group.ts';
+import { count, several } from '../../base/words.ts';
+import { LEASES } from '../../components/flanneld.ts';
+import { BRIDGE, isNode } from '../../components/topology.ts';
+import { LOOSE_PODS_PROBE, loosePods } from '../../view/loose-pods.ts';
+import { asked } from './health.ts';
+import { failing, verdict, type VerifyCheck } from './verify.ts';
+
+const REPAIR = 'slipway repair mends that, and the pods go on running';
+
+const LOSSES = {
+  unplugged: { what: `cut off from the bridge ${BRIDGE}`, hint: REPAIR },
+  unleased: { what: `with an address that is free for other pods in ${LEASES}`, hint: REPAIR },
+  doubled: { what: 'with an address that another pod was given', hint: 'kubectl delete pod: the one in its place gets a free address' },
+};
+
+/** The pods of the trial are new: they get a bridge and addresses, whatever has become of those of the others. */
+export const podLinks: VerifyCheck = {
+  id: 'pod-links',
+  title: 'Pods that run are still connected to their nodes',
+  covers: isNode,
+  probe: (host) => (isNode(host) ? LOOSE_PODS_PROBE.script : undefined),
+  run(context) {
+    const hosts = asked(context);
+    const findings = hosts.flatMap((host) =>
+      [...groupBy(loosePods(context.seen(host)), ({ loss }) => LOSSES[loss])].map(([{ what, hint }, pods]) => {
+        const names = pods.map(({ pod }) => pod);
+        return failing(host.name, `${what}: ${several(names, 'pods')}`, { hint });
+      }),
+    );
+    return verdict(findings, { message: `on ${count(hosts.length, 'node')}` });
+  },
+};

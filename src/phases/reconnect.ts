@@ -1,0 +1,103 @@
+import { sh } from '../base/quote.ts';
+import { scriptOf } from '../base/scripts.ts';
+import { list } from '../base/words.ts';
+import type { Component } from '../components/component.ts';
+import { containerd, containerdPlace } from '../components/containerd.ts';
+import { CNI_CONFIG, flanneld, flannelLinks, LEASES, SUBNET_FILE } from '../components/flanneld.ts';
+import { BRIDGE, isNode } from '../components/topology.ts';
+import type { Host } from '../config/cluster.ts';
+import type { Phase } from '../engine/phase.ts';
+import { stepId, type Desired, type StepId } from '../engine/step.ts';
+import { lostBy } from '../view/daemon-files.ts';
+import { LOOSE_PODS, LOOSE_PODS_PROBE, loosePods } from '../view/loose-pods.ts';
+import { plannedHosts, stateOf, type Context } from './context/context.ts';
+import { nodeOf } from './context/known-nodes.ts';
+import { nodesOfOtherBackends, observerOf } from './nodes.ts';
+import { RESTARTS, running } from './rollout/turn.ts';
+import { installOn } from './steps/install.ts';
+import { apiStep, readyStep, registerStep, remadeStep, runsAgainStep } from './steps/step-ids.ts';
+
+const FLANNELD = 'flanneld.service';
+
+/** No phase of apply: these restarts wait for no turn, and pods go on running through them. */
+export const reconnect: Phase<Context> = {
+  id: 'reconnect',
+  title: 'Reconnect nodes and pods',
+  summary:
+    'Restarts containerd and flanneld where something is gone that they make at their start, and gives running pods their network back.',
+  plan: (context) =>
+    plannedHosts(context)
+      .filter(isNode)
+      .flatMap((host) => stepsOn(context, host))
+      // Steps of the other lanes may wait for a node that works.
+      .map((step) => ({ ...step, drift: true, lane: 'reloads' })),
+};
+
+function stepsOn(context: Context, host: Host): Desired[] {
+  const state = stateOf(context, host);
+  const { unit, socket } = containerdPlace(context.facts[host.name]!);
+  const ofFlanneld = [...lostBy(state, FLANNELD, [CNI_CONFIG, SUBNET_FILE]), ...lostRoutes(context, host)];
+  // It watches the directory that was there when it started, wherever that has been moved.
+  const ofContainerd = [...lostBy(state, unit, [socket]), ...ofFlanneld.filter((path) => path === CNI_CONFIG)];
+  const hasLoosePods = isUnrouted(context, host, BRIDGE) || loosePods(state.probes[LOOSE_PODS_PROBE.name]).length > 0;
+  const observer = observerOf(context);
+  // flanneld does not come up without the API and its node, and with wireguard and udp its link is gone until then.
+  const after = [...(observer ? [apiStep(observer)] : []), registerStep(host)];
+  return [
+    ...restart(context, host, { component: containerd, lost: ofContainerd }),
+    ...restart(context, host, { component: flanneld, lost: ofFlanneld, after }),
+    ...(hasLoosePods ? [reconnectPods(host)] : []),
+  ];
+}
+
+/** As a link is that was down for a moment, or whose routes a network manager has taken for stray ones. */
+function isUnrouted({ facts }: Context, host: Host, link: string): boolean {
+  const { interfaces, routes } = facts[host.name]!;
+  return interfaces.some(({ name }) => name === link) && !routes.some(({ device }) => device === link);
+}
+
+/** flanneld makes a route when it hears of a node. Only host-gw, which has no link, looks after them later. */
+function lostRoutes(context: Context, host: Host): string[] {
+  const link = flannelLinks[context.cluster.network.flannel.backend];
+  if (link === undefined || !isUnrouted(context, host, link) || stateOf(context, host).units[FLANNELD]?.active !== 'active') return [];
+  const hasPeer = context.cluster.hosts.some((other) => other.name !== host.name && nodeOf(context, other)?.ready === 'True');
+  return hasPeer && nodesOfOtherBackends(context).length === 0 ? [`the routes of ${link}`] : [];
+}
+
+interface Restart {
+  component: Component;
+  lost: readonly string[];
+  after?: readonly StepId[];
+}
+
+function restart(context: Context, host: Host, { component, lost, after = [] }: Restart): Desired[] {
+  if (lost.length === 0) return [];
+  const { inputs, start } = installOn(context, host, component)[0]!;
+  const { name } = start!.action;
+  const id = stepId(host.name, component.name, 'remake');
+  const { timeoutSeconds } = context.cluster.rollout;
+  return [
+    {
+      id,
+      host: host.name,
+      summary: `restart ${name}, which has lost ${list(lost)}`,
+      action: { kind: 'script', script: sh`systemctl restart --no-block ${name}` },
+      after: [...inputs.map((input) => input.id), start!.id, ...after],
+    },
+    {
+      id: remadeStep(host, component),
+      host: host.name,
+      summary: `wait until ${name} is up`,
+      action: { kind: 'wait', condition: running(name), timeoutSeconds, units: [name], restarts: RESTARTS },
+      onlyIfAny: [id],
+    },
+  ];
+}
+
+const reconnectPods = (host: Host): Desired => ({
+  id: stepId(host.name, 'reconnect', 'pods'),
+  host: host.name,
+  summary: `give running pods their places on ${BRIDGE} and their addresses back`,
+  action: { kind: 'script', script: LOOSE_PODS + scriptOf('phases/reconnect-pods', { BRIDGE, LEASES, SUBNET_FILE }) },
+  after: [readyStep(host), registerStep(host), runsAgainStep(host, flanneld)],
+});

@@ -1,0 +1,44 @@
+# The function `s_loose_pods` prints what pods that run here have lost of their network. The CNI plugins are asked when a pod starts, and never again.
+#
+#   unplugged POD LINK PID      its link is not on the bridge BRIDGE
+#   unleased POD ADDRESS ID     host-local has no file for its address in LEASES, and would give it to another pod
+#   doubled POD ADDRESS         it has done so
+#
+# TASKS have a directory for each container. SUBNET_FILE is flanneld's; where that is gone too, pods of any subnet count.
+
+# Without a process, since every run asks. The bridge plugin calls its links veth and eight digits.
+s_seems_whole() {
+  s_links=0
+  for s_link in /sys/class/net/veth????????; do
+    [ -e "$s_link" ] || continue
+    [ -e "$s_link/master" ] || return 1
+    [ ! -e "/sys/class/net/$BRIDGE/brif/${s_link##*/}" ] || s_links=$((s_links + 1))
+  done
+  set -- "$LEASES"/[0-9]*
+  [ -e "$1" ] || shift
+  [ $# -ge $s_links ]
+}
+s_ip_of_pod() { nsenter -t "$s_pid" -n ip -o "$@" 2>/dev/null; }
+s_annotation() { sed -n "s/.*\"io.kubernetes.cri.$1\": *\"\([a-z0-9.-]*\)\".*/\1/p" "$s_task/config.json" 2>/dev/null; }
+# A pod that has ended meanwhile has lost nothing.
+s_tell() { [ ! -e "/proc/$s_pid/ns/net" ] || echo "$1 $(s_annotation sandbox-namespace)/$(s_annotation sandbox-name) $2"; }
+s_look_at_task() {
+  [ "$(s_annotation container-type)" = sandbox ] && s_pid=$(cat "$s_task/init.pid" 2>/dev/null) || return 0
+  # Others are in the network of the host, or of another plugin.
+  case $(s_ip_of_pod -4 route show default) in *"${s_gateway:+via $s_gateway} dev eth0"*) ;; *) return 0 ;; esac
+  s_peer=$(s_ip_of_pod link show eth0 | sed -n 's/^[0-9]*: eth0@if\([0-9]*\):.*/\1/p')
+  s_link=$(ip -o link show type veth 2>/dev/null | sed -n "s/^$s_peer: \(veth[0-9a-f]\{8\}\)@.*/\1/p")
+  [ -n "$s_link" ] || return 0
+  [ -e "/sys/class/net/$s_link/master" ] || s_tell unplugged "$s_link $s_pid"
+  s_address=$(s_ip_of_pod -4 address show eth0 | sed -n '1s/^[^ ]* eth0 *inet \([0-9.]*\).*/\1/p')
+  [ -n "$s_address" ] || return 0
+  if [ ! -e "$LEASES/$s_address" ]; then s_tell unleased "$s_address ${s_task##*/}"
+  elif ! grep -qF "${s_task##*/}" "$LEASES/$s_address"; then s_tell doubled "$s_address"; fi
+}
+s_loose_pods() {
+  ! s_seems_whole || return 0
+  s_gateway=$(sed -n 's|^FLANNEL_SUBNET=\(.*\)/.*|\1|p' "$SUBNET_FILE" 2>/dev/null)
+  for s_tasks in $TASKS; do
+    for s_task in "$s_tasks"/*; do s_look_at_task; done
+  done
+}
