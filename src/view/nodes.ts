@@ -69,8 +69,9 @@ export const PRINT_NODES = `${KUBECTL} get nodes --request-timeout=5s -o go-temp
   `{{range .spec.taints}}${print('taint {{$n}} {{.key}}={{with .value}}{{.}}{{end}}:{{.effect}}')}{{end}}`,
   `{{range .status.conditions}}{{if eq .type "Ready"}}${print('ready {{$n}} {{urlquery .status}}{{if ne .status "True"}} {{urlquery .message}}{{end}}')}`,
   `{{else if eq .status "True"}}${print('trouble {{$n}} {{urlquery .type}} {{urlquery .message}}')}{{end}}{{end}}`,
-  `{{range $k, $v := .metadata.annotations}}{{if eq $k "flannel.alpha.coreos.com/backend-type"}}${print('backend {{$n}} {{urlquery $v}}')}{{end}}{{end}}`,
-  `{{with .metadata.annotations}}{{if not (index . "flannel.alpha.coreos.com/backend-type")}}${print('unleased {{$n}} yes')}{{end}}{{end}}`,
+  // The backend udp leaves its type empty (flannel 0.28, pkg/backend/udp).
+  `{{range $k, $v := .metadata.annotations}}{{if eq $k "flannel.alpha.coreos.com/backend-type"}}${print('backend {{$n}} {{urlquery (or $v "udp")}}')}{{end}}{{end}}`,
+  `{{with .metadata.annotations}}{{if not (index . "flannel.alpha.coreos.com/public-ip")}}${print('unleased {{$n}} yes')}{{end}}{{end}}`,
   `{{range $k, $v := .metadata.annotations}}{{if eq $k "${CORDONED}"}}${print('upgraded {{$n}} yes')}{{end}}{{end}}`,
   `{{with .spec.podCIDR}}${print('pods {{$n}} {{.}}')}{{end}}`,
   `{{if .spec.unschedulable}}${print('cordoned {{$n}} yes')}{{end}}`,

@@ -63,6 +63,19 @@ test('all nodes get their labels, and the cluster remembers which are ours', asy
   expect(workers.filter(({ name }) => !found.get(name)!.labels.includes(`${key}=yes`) || !data[name]?.includes(key))).toEqual([]);
 });
 
+test('a node has its lease with any backend, also with udp, which does not tell its name', async () => {
+  const leased = (type: string) => ({ 'flannel.alpha.coreos.com/backend-type': type, 'flannel.alpha.coreos.com/public-ip': '10.0.0.1' });
+  const written = { 'w-1': leased('vxlan'), 'w-2': leased(''), 'w-3': { 'node.alpha.kubernetes.io/ttl': '0' } };
+  for (const [name, annotations] of Object.entries(written))
+    await hollow.ask('PATCH', `/api/v1/nodes/${name}`, { metadata: { annotations } });
+  const found = parseNodes(await run(PRINT_NODES))!;
+  expect(Object.keys(written).map((name) => found.get(name))).toMatchObject([
+    { backend: 'vxlan', unleased: false },
+    { backend: 'udp', unleased: false },
+    { backend: undefined, unleased: true },
+  ]);
+});
+
 test('a node that is late is waited for, and not each of the others', async () => {
   const status = `/api/v1/nodes/${names.at(-1)!}/status`;
   await hollow.ask('PATCH', status, { status: readiness('False') });

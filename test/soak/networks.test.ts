@@ -26,6 +26,8 @@ async function wholeLife(network: string, flags: string[] = []): Promise<void> {
   await losePower(lab, 'cp-1', 'w-1');
   await lab.ok('apply', '--yes');
   await lab.ok('verify');
+  expect((await lab.ok('status', '--drift')).stdout).toContain('No drift');
+  expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
   await lab.ok('reset', '--confirm', lab.name);
 }
 
