@@ -12,10 +12,10 @@ export const LOOSE_PODS_PROBE = { name: 'loose-pods', script: `${LOOSE_PODS}s_lo
 export interface LoosePod {
   /** `NAMESPACE/NAME`. */
   pod: string;
-  loss: 'unplugged' | 'unleased' | 'doubled';
+  loss: 'unplugged' | 'stranded' | 'unleased' | 'doubled';
 }
 
 export const loosePods = (printed = ''): LoosePod[] =>
-  [...printed.matchAll(/^(unplugged|unleased|doubled) ([a-z0-9-]{1,63}\/[a-z0-9.-]{1,253}) /gm)]
+  [...printed.matchAll(/^(unplugged|stranded|unleased|doubled) ([a-z0-9-]{1,63}\/[a-z0-9.-]{1,253}) /gm)]
     .map(([, loss, pod]) => ({ pod: pod!, loss: loss as LoosePod['loss'] }))
     .toSorted((a, b) => a.pod.localeCompare(b.pod));

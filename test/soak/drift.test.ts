@@ -53,4 +53,17 @@ test('of two pods with one address none is ended, and one is named', async () =>
   expect((await lab.ok('status', '--drift')).stdout).toContain('No drift');
 });
 
+test('a pod from a former subnet of its node, whose bridge was deleted, is named', async () => {
+  await startServer(lab, 'former');
+  await lab.kubectl('delete node w-1');
+  // The controller manager may give it the same one again.
+  const node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'w-1' }, spec: { podCIDR: '10.244.9.0/24' } };
+  await lab.on('cp-1', `${sh`echo ${JSON.stringify(node)}`} | ${KUBECTL} create -f -`);
+  await lab.on('w-1', 'ip link delete cni0');
+  const { exitCode, stderr } = await lab.slipway('repair', '--yes');
+  expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/another gateway than the bridge cni0: default\/former/)]);
+  await lab.kubectl('delete pods -A --field-selector spec.nodeName=w-1');
+  expect((await verify(lab)).failed).toEqual({});
+});
+
 test.each(ROUNDS)('every file, link and directory of a control plane and a worker is mended: %s', (_, hands) => mended(lab, hands));

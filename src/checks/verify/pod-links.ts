@@ -7,11 +7,13 @@ import { asked } from './health.ts';
 import { failing, verdict, type VerifyCheck } from './verify.ts';
 
 const REPAIR = 'slipway repair mends that, and the pods go on running';
+const DELETE = 'kubectl delete pod: the one in its place gets another address';
 
 const LOSSES = {
   unplugged: { what: `cut off from the bridge ${BRIDGE}`, hint: REPAIR },
+  stranded: { what: `cut off, and with another gateway than the bridge ${BRIDGE}`, hint: DELETE },
   unleased: { what: `with an address that is free for other pods in ${LEASES}`, hint: REPAIR },
-  doubled: { what: 'with an address that another pod was given', hint: 'kubectl delete pod: the one in its place gets a free address' },
+  doubled: { what: 'with an address that another pod was given', hint: DELETE },
 };
 
 /** The pods of the trial are new: they get a bridge and addresses, whatever has become of those of the others. */

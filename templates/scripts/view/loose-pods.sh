@@ -1,6 +1,7 @@
 # The function `s_loose_pods` prints what pods that run here have lost of their network. The CNI plugins are asked when a pod starts, and never again.
 #
 #   unplugged POD LINK PID      its link is not on the bridge BRIDGE
+#   stranded POD LINK           the same, and the bridge is not its gateway: the node has had another subnet
 #   unleased POD ADDRESS ID     host-local has no file for its address in LEASES, and would give it to another pod
 #   doubled POD ADDRESS         it has done so
 #
@@ -24,11 +25,15 @@ s_annotation() { sed -n "s/.*\"io.kubernetes.cri.$1\": *\"\([a-z0-9.-]*\)\".*/\1
 s_tell() { [ ! -e "/proc/$s_pid/ns/net" ] || echo "$1 $(s_annotation sandbox-namespace)/$(s_annotation sandbox-name) $2"; }
 s_look_at_task() {
   [ "$(s_annotation container-type)" = sandbox ] && s_pid=$(cat "$s_task/init.pid" 2>/dev/null) || return 0
-  # Others are in the network of the host, or of another plugin.
-  case $(s_ip_of_pod -4 route show default) in *"${s_gateway:+via $s_gateway} dev eth0"*) ;; *) return 0 ;; esac
+  [ "$(readlink "/proc/$s_pid/ns/net")" != "$(readlink /proc/self/ns/net)" ] || return 0
   s_peer=$(s_ip_of_pod link show eth0 | sed -n 's/^[0-9]*: eth0@if\([0-9]*\):.*/\1/p')
   s_link=$(ip -o link show type veth 2>/dev/null | sed -n "s/^$s_peer: \(veth[0-9a-f]\{8\}\)@.*/\1/p")
   [ -n "$s_link" ] || return 0
+  if ! s_ip_of_pod -4 route show default | grep -qF "${s_gateway:+via $s_gateway} dev eth0"; then
+    # Another plugin may have given the link an address in the place of a bridge.
+    [ -e "/sys/class/net/$s_link/master" ] || [ -n "$(ip -o -4 address show "$s_link" 2>&1)" ] || s_tell stranded "$s_link"
+    return 0
+  fi
   [ -e "/sys/class/net/$s_link/master" ] || s_tell unplugged "$s_link $s_pid"
   s_address=$(s_ip_of_pod -4 address show eth0 | sed -n '1s/^[^ ]* eth0 *inet \([0-9.]*\).*/\1/p')
   [ -n "$s_address" ] || return 0
