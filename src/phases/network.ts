@@ -13,7 +13,7 @@ import { plannedHosts, type Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { observerOf } from './nodes.ts';
 import { rolledOut } from './rollout/index.ts';
-import { isLoaded, RESTARTS, running } from './rollout/turn.ts';
+import { isLoaded, RESTARTS, untilRunning } from './rollout/turn.ts';
 import { flannelStoreStep, kubeletUpStep, unitStep } from './steps/step-ids.ts';
 
 export const network: Phase<Context> = {
@@ -43,13 +43,7 @@ const kubeletIsUp = (context: Context, host: Host): Desired => ({
   id: kubeletUpStep(host),
   host: host.name,
   summary: 'wait until the kubelet is up',
-  action: {
-    kind: 'wait',
-    condition: running(KUBELET),
-    timeoutSeconds: context.cluster.rollout.timeoutSeconds,
-    units: [KUBELET],
-    restarts: RESTARTS,
-  },
+  action: untilRunning(context, KUBELET),
   after: [unitStep(host, kubelet)],
   onlyIfAny: [unitStep(host, flanneld)],
 });

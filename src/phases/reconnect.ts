@@ -13,7 +13,7 @@ import { LOOSE_PODS, LOOSE_PODS_PROBE, loosePods } from '../view/loose-pods.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { nodeOf } from './context/known-nodes.ts';
 import { nodesOfOtherBackends, observerOf } from './nodes.ts';
-import { RESTARTS, running } from './rollout/turn.ts';
+import { untilRunning } from './rollout/turn.ts';
 import { installOn } from './steps/install.ts';
 import { apiStep, readyStep, registerStep, remadeStep, runsAgainStep } from './steps/step-ids.ts';
 
@@ -25,22 +25,23 @@ export const reconnect: Phase<Context> = {
   title: 'Reconnect nodes and pods',
   summary:
     'Restarts containerd and flanneld where something is gone that they make at their start, and gives running pods their network back.',
-  plan: (context) =>
-    plannedHosts(context)
+  plan(context) {
+    const observer = observerOf(context);
+    const steps = plannedHosts(context)
       .filter(isNode)
-      .flatMap((host) => stepsOn(context, host))
-      // Steps of the other lanes may wait for a node that works.
-      .map((step) => ({ ...step, drift: true, lane: 'reloads' })),
+      .flatMap((host) => stepsOn(context, host, observer));
+    // Steps of the other lanes may wait for a node that works.
+    return steps.map((step) => ({ ...step, drift: true, lane: 'reloads' }));
+  },
 };
 
-function stepsOn(context: Context, host: Host): Desired[] {
+function stepsOn(context: Context, host: Host, observer: Host | undefined): Desired[] {
   const state = stateOf(context, host);
   const { unit, socket } = containerdPlace(context.facts[host.name]!);
   const ofFlanneld = [...lostBy(state, FLANNELD, [CNI_CONFIG, SUBNET_FILE]), ...lostRoutes(context, host)];
   // It watches the directory that was there when it started, wherever that has been moved.
   const ofContainerd = [...lostBy(state, unit, [socket]), ...ofFlanneld.filter((path) => path === CNI_CONFIG)];
   const hasLoosePods = isUnrouted(context, host, BRIDGE) || loosePods(state.probes[LOOSE_PODS_PROBE.name]).length > 0;
-  const observer = observerOf(context);
   // flanneld does not come up without the API and its node, and with wireguard and udp its link is gone until then.
   const after = [...(observer ? [apiStep(observer)] : []), registerStep(host)];
   return [
@@ -75,7 +76,6 @@ function restart(context: Context, host: Host, { component, lost, after = [] }: 
   const { inputs, start } = installOn(context, host, component)[0]!;
   const { name } = start!.action;
   const id = stepId(host.name, component.name, 'remake');
-  const { timeoutSeconds } = context.cluster.rollout;
   return [
     {
       id,
@@ -88,7 +88,7 @@ function restart(context: Context, host: Host, { component, lost, after = [] }: 
       id: remadeStep(host, component),
       host: host.name,
       summary: `wait until ${name} is up`,
-      action: { kind: 'wait', condition: running(name), timeoutSeconds, units: [name], restarts: RESTARTS },
+      action: untilRunning(context, name),
       onlyIfAny: [id],
     },
   ];

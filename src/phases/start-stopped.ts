@@ -7,7 +7,7 @@ import { endedUnits } from './issue-certificates.ts';
 import { isRecordOf } from './steps/drift.ts';
 import { installOn } from './steps/install.ts';
 import { runsAgainStep } from './steps/step-ids.ts';
-import { RESTARTS, running } from './rollout/turn.ts';
+import { untilRunning } from './rollout/turn.ts';
 
 /** Other settings are a wish of the cluster file, and for apply; that something runs is none. */
 export const startStopped: Phase<Context> = {
@@ -38,13 +38,7 @@ export const startStopped: Phase<Context> = {
             id: runsAgainStep(host, component),
             host: host.name,
             summary: `wait until ${name} is up`,
-            action: {
-              kind: 'wait',
-              condition: running(name),
-              timeoutSeconds: context.cluster.rollout.timeoutSeconds,
-              units: [name],
-              restarts: RESTARTS,
-            },
+            action: untilRunning(context, name),
             onlyIfAny: [again],
           },
         ];

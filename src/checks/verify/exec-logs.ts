@@ -23,15 +23,18 @@ export const execLogs: VerifyCheck = {
     const hint =
       'the API server must reach port 10250 of the node, and the kubelet must accept its certificate (ClusterRoleBinding slipway:kubelet-api)';
     const logs = new Set(said('logs').map((line) => line.split('/').slice(0, 2).join('/')));
-    const errors = said('logs').filter((line) => !line.startsWith('[pod/'));
+    const errors = said('logs')
+      .filter((line) => !line.startsWith('[pod/'))
+      .map((line) => ({ line, words: new Set(line.split(/[^\w.-]+/)) }));
     const findings: VerifyFinding[] = running
       .filter(([, { name }]) => !logs.has(`[pod/${name}`))
       .map(([node, { name }]) =>
         failing(node, 'kubectl logs does not work', {
           hint,
           evidence: errors
-            .filter((line) => errors.length === 1 || line.split(/[^\w.-]+/).some((word) => word === name || word === node))
+            .filter(({ words }) => errors.length === 1 || words.has(name) || words.has(node))
             .slice(0, 2)
+            .map(({ line }) => line)
             .join('\n'),
         }),
       );

@@ -1,6 +1,7 @@
 import { sh, type Shell } from '../../base/quote.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { UnitState } from '../../engine/state.ts';
+import type { WaitAction } from '../../engine/step.ts';
 import { stateOf, type Context } from '../context/context.ts';
 import { endedUnits } from '../issue-certificates.ts';
 import type { Installation } from '../steps/install.ts';
@@ -39,3 +40,12 @@ export function restarts(context: Context, { host, start }: Installation): boole
 /** Shell text that fails unless the unit runs. A restart that was ordered and has not begun leaves it active. */
 export const running = (unit: string): string => sh`s=$(systemctl show -p ActiveState -p Job ${unit})
 case $s in *Job=[1-9]*) echo ${`${unit} is about to be restarted`}; exit 1 ;; *ActiveState=active*) ;; *) echo ${unit}": $s"; exit 1 ;; esac`;
+
+/** Waits for that as long as a rollout would. */
+export const untilRunning = ({ cluster }: Context, unit: string): WaitAction => ({
+  kind: 'wait',
+  condition: running(unit),
+  timeoutSeconds: cluster.rollout.timeoutSeconds,
+  units: [unit],
+  restarts: RESTARTS,
+});
