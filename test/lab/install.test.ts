@@ -407,12 +407,15 @@ cat /sys/fs/cgroup/memory/kubepods/memory.limit_in_bytes /sys/fs/cgroup/kubepods
     expect(await lab.on('cp-1', 'systemctl is-active etcd-defrag.timer')).toBe('active');
     const said = await lab.on(
       'cp-1',
-      `e() { ${LOCAL_ETCDCTL} "$@"; }
+      `set -e
+e() { ${LOCAL_ETCDCTL} --command-timeout=60s "$@"; }
+number() { grep -o "\\"$1\\":[0-9]*" | cut -d: -f2; }
 head -c 1400000 /dev/zero | tr '\\0' x >/run/value
 for n in $(seq 90); do e put /filler/$n </run/value >/dev/null; done
 systemctl start etcd-defrag.service
-revision=$(e del --prefix /filler/ -w json | grep -o '"revision":[0-9]*' | cut -d: -f2)
-e compact "$revision" --physical >/dev/null
+e compact "$(e del --prefix /filler/ -w json | number revision)" --physical >/dev/null
+# Pages that a reader held meanwhile count as used until later writes, of which leases bring one every other second.
+for n in $(seq 60); do [ "$(e endpoint status -w json | number dbSizeInUse)" -gt $((20 << 20)) ] || break; sleep 1; done
 systemctl start etcd-defrag.service
 journalctl -q --no-pager -o cat -u etcd-defrag.service -t defrag; rm /run/value`,
     );
