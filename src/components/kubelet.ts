@@ -13,6 +13,8 @@ import { BIN, isControlPlane, isNode, nodeAddress, nodeApiServer, nodeTaints, PK
 /** Renewed by the kubelet itself: certificate and key of `system:node:NAME`. */
 export const KUBELET_IDENTITY = '/var/lib/kubelet/pki/kubelet-client-current.pem';
 export const KUBELET_KUBECONFIG = '/etc/kubernetes/kubelet.conf';
+/** A link to the log of each container. */
+export const LOG_LINKS = '/var/log/containers';
 
 const DROP_INS = '/var/lib/kubelet/config.d';
 /**
@@ -150,7 +152,7 @@ export const kubelet: Component = {
         scored: true,
         template: 'kubelet/kubelet.service.hbs',
         // The last one where logind has not read ours in time.
-        creates: ['/var/log/pods', '/var/log/containers', '/usr/libexec/kubernetes', `${LOGIND}/99-kubelet.conf`],
+        creates: ['/var/log/pods', LOG_LINKS, '/usr/libexec/kubernetes', `${LOGIND}/99-kubelet.conf`],
         data: {
           binary: `${BIN}/kubelet`,
           node: host.name,

@@ -11,8 +11,10 @@ import { stepId, waiting, type Desired, type FileAction, type ScriptAction, type
 import { plannedHosts, stateOf, wasRead, type Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { untilDone } from './steps/manifests.ts';
+import { lossesOf } from '../view/etcd-files.ts';
 import {
   dataSize,
+  deletedOn,
   hasData,
   hasLostData,
   knownMembers,
@@ -40,6 +42,7 @@ export const etcd: Phase<Context> = {
     refuseSplitEtcd(context);
     const known = knownMembers(context);
     refuseLostData(context, known);
+    refuseLostFiles(context, known);
     if (!known) {
       refuseUnknown(context);
       refuseFoundingAgain(context);
@@ -182,13 +185,28 @@ function isMember(context: Context, members: readonly Member[], host: Host): boo
   return listed !== undefined && !listed.learner && (!listed.started || hasData(context, host));
 }
 
+const isOut = (known: KnownMembers | undefined, host: Host): boolean =>
+  known !== undefined && !known.members.some((member) => member.peerUrl === peerUrl(host));
+
+/** Any restart of such a member would be its end. Throws ETCD_FILES_DELETED (refused). */
+function refuseLostFiles(context: Context, known: KnownMembers | undefined): void {
+  const members = etcdMembers(context.cluster).filter((host) => !isOut(known, host));
+  const loss = lossesOf(members, (host) => deletedOn(context, host)).find(({ host }) => plannedHosts(context).includes(host));
+  if (loss === undefined) return;
+  throw new SlipwayError(loss.message, {
+    code: 'ETCD_FILES_DELETED',
+    category: 'refused',
+    where: { host: loss.host.name },
+    hint: loss.hint,
+  });
+}
+
 /**
  * Where only the disk is not mounted, nothing is to be done to its member: what it has voted for is there. One that was taken out of etcd may begin anew.
  * Throws ETCD_DATA_GONE (refused).
  */
 function refuseLostData(context: Context, known: KnownMembers | undefined): void {
-  const isOut = (host: Host): boolean => known !== undefined && !known.members.some((member) => member.peerUrl === peerUrl(host));
-  const lost = plannedHosts(context).find((host) => isEtcdMember(host) && hasLostData(context, host) && !isOut(host));
+  const lost = plannedHosts(context).find((host) => isEtcdMember(host) && hasLostData(context, host) && !isOut(known, host));
   if (lost === undefined) return;
   throw new SlipwayError(`${DATA} on ${lost.name} had data of etcd, and has none`, {
     code: 'ETCD_DATA_GONE',

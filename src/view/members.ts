@@ -5,6 +5,7 @@ import { DATA, ETCDCTL, HAS_SERVED, LOCAL_ETCDCTL } from '../components/etcd.ts'
 import { controlPlanes, nodeAddress, servers } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { readAnswer } from './answer.ts';
+import { deletedFiles, PRINT_DELETED_FILES, type EtcdFile } from './etcd-files.ts';
 import type { Observed } from './observed.ts';
 
 /** A member as etcd itself lists it. */
@@ -31,7 +32,7 @@ elif systemctl is-active --quiet etcd.service; then s_list ${LOCAL_ETCDCTL}; fi`
 /**
  * Prints `data` on a host that has etcd's data, `gone` where there were some, `size BYTES` of them, and on a control plane or a member all members, when etcd answers;
  * `restored NAME` and `restored end` of a restore from a backup, `kept NAME` for data that a restore has put aside, `begun BYTES` for
- * what one that was stopped had sent or made, and `NOSPACE` where etcd takes no more writes for want of space.
+ * what one that was stopped had sent or made, `deleted FILE` for what is missing of the data, and `NOSPACE` where etcd takes no more writes for want of space.
  */
 export const MEMBERS_PROBE = {
   name: 'members',
@@ -41,6 +42,7 @@ sed 's/^/restored /' ${RESTORED_FROM} 2>/dev/null
 ls ${DATA} 2>/dev/null | sed -n 's/^before-restore-/kept &/p'
 for s_p in ${SENT} ${DATA}/restored; do [ ! -e $s_p ] || echo "begun $(du -s -B1 $s_p | cut -f 1)"; done
 [ ! -d ${DATA}/member ] || timeout 3 bash -c 'exec 3<>/dev/tcp/127.0.0.1/2381 && printf "GET /health HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3' 2>/dev/null | grep -o NOSPACE
+${PRINT_DELETED_FILES}
 ${PRINT_MEMBERS}`,
 };
 
@@ -60,6 +62,10 @@ export const lacksSpace = (observed: Pick<Observed, 'states'>, host: Host): bool
 
 /** Whether etcd had data on a host and has none: they are lost, or their disk is not mounted. */
 export const hasLostData = (observed: Pick<Observed, 'states'>, host: Host): boolean => linesFrom(observed, host).includes('gone');
+
+/** What is missing of the data that a host has. */
+export const deletedOn = ({ states }: Pick<Observed, 'states'>, { name }: Host): EtcdFile[] =>
+  deletedFiles(states[name]?.probes[MEMBERS_PROBE.name]);
 
 /** The member that a host was, where it has nothing of it any more: that leaves etcd before the host is added again. */
 export const lostMember = (observed: Pick<Observed, 'states'>, host: Host, members: readonly Member[]): Member | undefined =>

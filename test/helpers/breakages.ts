@@ -85,6 +85,13 @@ export const breakages: readonly Breakage[] = [
     evidence: /had data of etcd, and has none/,
   },
   {
+    name: 'an audit log that was deleted',
+    host: 'cp-1',
+    breaks: 'mv /var/log/kubernetes/audit.log /var/log/kubernetes/away',
+    mends: 'mv /var/log/kubernetes/away /var/log/kubernetes/audit.log',
+    named: { 'audit-log': /^cp-1: the audit log \S+ is gone$/ },
+  },
+  {
     name: 'a scheduler that was stopped',
     host: 'cp-1',
     breaks: 'systemctl stop kube-scheduler',

@@ -79,6 +79,14 @@ describe('a cluster that lost hosts for good', () => {
     expect(await lab.on('cp-1', 'ls -A /srv/backup/ | wc -l; ls /var/lib/etcd | grep -v before-restore-')).toBe('1\nmember');
   });
 
+  test('is not well, and is not changed, while etcd runs on files that were deleted; but it gives a backup', async () => {
+    await lab.on('cp-1', 'rm /var/lib/etcd/member/snap/db /var/lib/etcd/member/wal/*.wal /srv/backup/*');
+    expect((await lab.slipway('status')).stdout).toContain('is not well: cp-1: etcd has lost its database and its write-ahead log');
+    const { exitCode, stderr } = await lab.slipway('apply', '--yes');
+    expect([exitCode, stderr]).toEqual([5, expect.stringMatching(/\[ETCD_FILES_DELETED\][^]*slipway backup/)]);
+    await lab.on('cp-1', 'systemctl start slipway-backup');
+  });
+
   test('comes back from that backup when the operator has lost everything and etcd its data', async () => {
     const objects = 'get secret/hidden node/cp-1 node/w-1 serviceaccount/default -o jsonpath="{.items[*].metadata.uid}"';
     const uids = await lab.kubectl(objects);

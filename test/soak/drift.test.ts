@@ -66,4 +66,14 @@ test('a pod from a former subnet of its node, whose bridge was deleted, is named
   expect((await verify(lab)).failed).toEqual({});
 });
 
+test('a pod that runs twice, since the files of containerd were deleted, is named until it is deleted', async () => {
+  await startServer(lab, 'twice');
+  await lab.on('w-1', 'systemctl stop kubelet containerd; rm -rf /var/lib/containerd/*');
+  await lab.ok('repair', '--yes');
+  const { stdout } = await lab.ok('verify');
+  expect(stdout).toMatch(/w-1: containerd has forgotten containers .*default\/twice/);
+  await lab.kubectl('delete pods -A --field-selector spec.nodeName=w-1');
+  expect((await lab.ok('verify')).stdout).not.toContain('has forgotten');
+});
+
 test.each(ROUNDS)('every file, link and directory of a control plane and a worker is mended: %s', (_, hands) => mended(lab, hands));

@@ -2,7 +2,7 @@ import { quote } from '../../base/quote.ts';
 import { count } from '../../base/words.ts';
 import { controlPlanes, isControlPlane, KUBECTL } from '../../components/topology.ts';
 import { asked } from './health.ts';
-import { failing, flagOf, verdict, warning, type VerifyCheck } from './verify.ts';
+import { failing, flagOf, notTried, verdict, warning, type VerifyCheck } from './verify.ts';
 
 const FLAG = { component: 'kube-apiserver', flag: 'audit-log-path' };
 
@@ -20,18 +20,23 @@ export const auditLog: VerifyCheck = {
     if (path === undefined) return undefined;
     const mark = `slipway-verify-${context.now}`;
     return `if ${KUBECTL} get --raw '/api/v1/namespaces/default?${mark}' --request-timeout=5s 2>&1 >/dev/null
-then for s_n in 1 2 3 4 5 6; do tail -c 1000000 ${quote(path)} | grep -q ${mark} && { echo written; exit; }; sleep 0.5; done; ls -l ${quote(path)}; df ${quote(path)} | tail -1
+then for s_n in 1 2 3 4 5 6; do tail -c 1000000 ${quote(path)} 2>/dev/null | grep -q ${mark} && { echo written; exit; }; sleep 0.5; done; ls -l ${quote(path)}; df ${quote(path)} | tail -1
 else echo silent; fi`;
   },
   run(context) {
-    const hosts = asked(context);
+    // A server that does not answer has a check of its own.
+    const hosts = asked(context).filter((host) => !/silent$/m.test(context.seen(host)!));
+    if (hosts.length === 0) return notTried('no API server answers');
     // It may well leave out who only reads.
     const ownPolicy = context.cluster.components[FLAG.component]?.args['audit-policy-file'] !== undefined;
     const findings = hosts.flatMap((host) => {
       const said = context.seen(host)!;
-      // A server that does not answer has a check of its own.
-      if (/^(?:written|.*silent)$/m.test(said)) return [];
+      if (/^written$/m.test(said)) return [];
       const path = logOf(flagOf(context, host, FLAG))!;
+      if (said.includes('No such file'))
+        return failing(host.name, `the audit log ${path} is gone`, {
+          hint: 'the API server goes on writing to a file that was deleted, until systemctl restart kube-apiserver; one control plane at a time',
+        });
       return [
         (ownPolicy ? warning : failing)(host.name, `a request is not found in the audit log ${path}`, {
           evidence: said,

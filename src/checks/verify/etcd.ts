@@ -4,6 +4,7 @@ import { ETCDCTL } from '../../components/etcd.ts';
 import { etcdMembers, isControlPlane, isEtcdMember } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { readAnswer } from '../../view/answer.ts';
+import { deletedFiles, lossesOf, PRINT_DELETED_FILES } from '../../view/etcd-files.ts';
 import { peerUrl, splitOf } from '../../view/members.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
 import { failing, list, verdict, warning, type CheckContext, type VerifyFinding, type VerifyCheck } from './verify.ts';
@@ -38,9 +39,10 @@ export const etcd: VerifyCheck = {
   covers: isEtcdMember,
   probe(host, context) {
     const health = healthProbe(context, { host, component: 'etcd' });
-    if (!isControlPlane(host)) return health;
+    const own = health && `${health}\necho '@files'\n${PRINT_DELETED_FILES}`;
+    if (!isControlPlane(host)) return own;
     // The members as its API server sees them, wherever they run.
-    return `${health ?? ''}
+    return `${own ?? ''}
 echo '@members'; ${ETCDCTL} --command-timeout=5s member list -w json
 echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w json 2>/dev/null`;
   },
@@ -59,7 +61,9 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
     });
     // What either says of its members and its leader would send the operator to mend the other.
     const split = splitOf(views.map(({ host, members }) => ({ by: host, peerUrls: members.flatMap(({ peerURLs }) => peerURLs) })));
+    const losses = lossesOf(hosts, (host) => deletedFiles(context.seen(host)));
     const findings = [
+      ...losses.map(({ host, message, hint }) => failing(host.name, message, { hint })),
       ...(views.length === 0 ? quorumFindings(context) : []),
       ...healthFindings(context, 'etcd', hosts),
       ...(split

@@ -1,11 +1,14 @@
 import { quote } from '../../base/quote.ts';
-import { count } from '../../base/words.ts';
-import { containerdPlace } from '../../components/containerd.ts';
+import { scriptOf } from '../../base/scripts.ts';
+import { count, several } from '../../base/words.ts';
+import { ALL_TASKS, containerdPlace } from '../../components/containerd.ts';
+import { LOG_LINKS } from '../../components/kubelet.ts';
 import { BIN, isNode } from '../../components/topology.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
-import { failing, verdict, type CheckContext, type VerifyCheck, type VerifyFinding } from './verify.ts';
+import { failing, verdict, warning, type CheckContext, type VerifyCheck, type VerifyFinding } from './verify.ts';
 
 const SILENT = '@containerd is silent';
+const UNLINKED = '@logs have no links';
 
 /** Behind the health probe, with what is left of its patience. A kubelet says that it is well while its runtime hangs, and its node is Ready for a while. */
 const runtimeProbe = (socket: string): string => `until timeout -s KILL 4 ${BIN}/ctr --address=${quote(socket)} version >/dev/null 2>&1; do
@@ -13,16 +16,22 @@ const runtimeProbe = (socket: string): string => `until timeout -s KILL 4 ${BIN}
   sleep 0.3
 done`;
 
+/** What is left where somebody has made room on the disk. */
+const LEFTOVERS = `[ -d ${LOG_LINKS} ] || echo '${UNLINKED}'
+${scriptOf('checks/forgotten-pods', { TASKS: ALL_TASKS })}`;
+
 export const kubelet: VerifyCheck = {
   id: 'kubelet',
   title: 'Every kubelet is well',
   covers: isNode,
   probe(host, context) {
     const health = healthProbe(context, { host, component: 'kubelet' });
-    return health && `${health}\n${runtimeProbe(containerdPlace(context.facts[host.name]!).socket)}`;
+    return health && `${health}\n${runtimeProbe(containerdPlace(context.facts[host.name]!).socket)}\n${LEFTOVERS}`;
   },
   run: (context) =>
-    verdict([...runtimeFindings(context), ...healthFindings(context, 'kubelet')], { message: count(asked(context).length, 'kubelet') }),
+    verdict([...runtimeFindings(context), ...healthFindings(context, 'kubelet'), ...forgottenFindings(context), ...logFindings(context)], {
+      message: count(asked(context).length, 'kubelet'),
+    }),
 };
 
 const runtimeFindings = (context: CheckContext): VerifyFinding[] =>
@@ -34,3 +43,25 @@ const runtimeFindings = (context: CheckContext): VerifyFinding[] =>
         hint: `journalctl -u ${unit} on the host tells more; pods go on running through systemctl restart ${unit}`,
       });
     });
+
+const forgottenFindings = (context: CheckContext): VerifyFinding[] =>
+  asked(context).flatMap((host) => {
+    // A pod whose logs are gone too is known by its uid.
+    const pods = [...context.seen(host)!.matchAll(/^@forgotten (?:([a-z0-9-]{1,63})_([a-z0-9.-]{1,253})|\*)_([\da-f-]{32,36})$/gm)].map(
+      ([, namespace, name, uid]) => (name === undefined ? uid! : `${namespace}/${name}`),
+    );
+    if (pods.length === 0) return [];
+    return warning(host.name, `containerd has forgotten containers that still run, perhaps beside new ones: ${several(pods, 'pods')}`, {
+      hint: 'kubectl delete pod ends old and new ones',
+    });
+  });
+
+/** The kubelet makes the directory when it starts. */
+const logFindings = (context: CheckContext): VerifyFinding[] =>
+  asked(context)
+    .filter((host) => context.seen(host)!.startsWith('HTTP 200') && context.seen(host)!.includes(UNLINKED))
+    .map(({ name }) =>
+      warning(name, `${LOG_LINKS} is gone, where collectors look for the logs of pods`, {
+        hint: `mkdir ${LOG_LINKS}: each container gets its link there when it starts next`,
+      }),
+    );

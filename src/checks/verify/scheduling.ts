@@ -3,6 +3,10 @@ import { KUBECTL } from '../../components/topology.ts';
 import { whyNoPause } from './trial.ts';
 import { CONTAINER_STATE, failing, MESSAGE, notTried, unquoted, verdict, type VerifyCheck } from './verify.ts';
 
+/** One that may do nothing says that it is well. An API server makes the roles of Kubernetes anew when it starts. */
+const whoDoesIt = (component: string): string =>
+  `${component} does it: look at its check, and at journalctl -u ${component}; where that says "forbidden", restart one kube-apiserver, which puts its roles back`;
+
 /** The whole way of a workload: Deployment, ReplicaSet, Pod (controller manager), node (scheduler), container (kubelet). */
 export const scheduling: VerifyCheck = {
   id: 'scheduling',
@@ -19,10 +23,9 @@ ${KUBECTL} -n ${quote(namespace)} get pods -l app=scheduled --request-timeout=10
     const [, node, why = ''] = lines.map((line) => /^pod (\S+) (.*)$/.exec(line)).find((match) => match !== null) ?? [];
     if (lines.includes('available')) return verdict([], { message: `on ${node ?? 'a node'}` });
     if (node === undefined)
-      return verdict(
-        [failing([], 'nobody makes the pods of a Deployment', { hint: 'the controller manager does it: look at its check' })],
-        { message: '' },
-      );
+      return verdict([failing([], 'nobody makes the pods of a Deployment', { hint: whoDoesIt('kube-controller-manager') })], {
+        message: '',
+      });
     if (node === '-') {
       const refused = /nodes are available/.test(why);
       return verdict(
@@ -30,7 +33,7 @@ ${KUBECTL} -n ${quote(namespace)} get pods -l app=scheduled --request-timeout=10
           failing(
             [],
             refused ? `no node takes a pod: ${why.replace(/^Pending */, '')}` : 'nobody chooses a node for the pod of a Deployment',
-            { hint: refused ? 'look at the nodes: kubectl describe nodes' : 'the scheduler does it: look at its check' },
+            { hint: refused ? 'look at the nodes: kubectl describe nodes' : whoDoesIt('kube-scheduler') },
           ),
         ],
         { message: '' },

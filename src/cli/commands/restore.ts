@@ -113,8 +113,13 @@ async function fromMember({ member: given, ...from }: { member: string; othersAr
           .map((host) => `  write name: ${nameOf(host)} to the line of ${host.address} in ${options.file}`),
         ...lost.map((host) => `  ${nextCommand(['remove', nameOf(host), '--dead'], { file: options.file })}`),
         `  ${nextCommand(['verify'], { file: options.file })}`,
-        'Keep the lost ones from starting again as they are: together they could go on as a second cluster, with the old data.',
-        `Then join new members. The data as they were stay on the host, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
+        ...(lost.length === 0
+          ? []
+          : [
+              'Keep the lost ones from starting again as they are: together they could go on as a second cluster, with the old data.',
+              'Then join new members.',
+            ]),
+        `The data as they were stay on the host, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
       ]),
     );
   });

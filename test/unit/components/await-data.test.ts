@@ -2,28 +2,45 @@ import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { loadTemplates } from '../../../src/verbs/open/templates.ts';
 
 let root: string;
 let script: string;
 
-beforeAll(async () => {
+beforeEach(async () => {
   root = await mkdtemp(join(tmpdir(), 'await-data-'));
   await mkdir(join(root, 'data'));
   script = loadTemplates()('etcd/await-data.sh.hbs', { data: join(root, 'data'), marker: join(root, 'served') });
 });
-afterAll(() => rm(root, { recursive: true }));
+afterEach(() => rm(root, { recursive: true }));
 
-test('etcd starts without data for the first time, and later waits for those that it had', async () => {
-  const starts = promisify(execFile);
-  await expect(starts('sh', ['-c', script])).resolves.toMatchObject({ stdout: '' });
+const [DATABASE, LOG] = ['snap/db', 'wal/0-0.wal'];
+
+async function put(files: readonly string[]): Promise<void> {
+  for (const path of files.map((file) => join(root, 'data/member', file))) {
+    await mkdir(dirname(path), { recursive: true });
+    await writeFile(path, 'bytes');
+  }
+}
+
+test('etcd starts without data for the first time', async () => {
+  await expect(promisify(execFile)('sh', ['-c', script])).resolves.toMatchObject({ stdout: '' });
+});
+
+test.each([
+  ['all its data', [], /^Error: \S+ had data of etcd, and has none/],
+  ['its log', [DATABASE, 'wal/0.tmp'], /^Error: the database or the write-ahead log/],
+  ['its database', [LOG], /^Error: the database or the write-ahead log/],
+])('an etcd that has served waits for %s', async (_, left, complaint) => {
   await writeFile(join(root, 'served'), '');
+  await put(left);
   const waiting = spawn('sh', ['-c', script], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const ended = once(waiting, 'exit');
   const [said] = (await once(waiting.stdout, 'data')) as [Buffer];
-  expect(said.toString()).toMatch(/^Error: \S+ had data of etcd, and has none/);
-  await mkdir(join(root, 'data', 'member'));
-  expect(await once(waiting, 'exit')).toEqual([0, null]);
+  await put([DATABASE, LOG]);
+  expect(said.toString()).toMatch(complaint);
+  expect(await ended).toEqual([0, null]);
 });

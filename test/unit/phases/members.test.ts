@@ -127,6 +127,30 @@ esac; }`;
     expect(forget!.action).toMatchObject({ script: expect.stringContaining('/etc/etcd/has-served') });
   });
 
+  describe('whose files were deleted', () => {
+    const damaged = (members: readonly string[], files: Readonly<Record<string, string>>): Context => {
+      const context = controlPlanes(members, { data: ['cp-1', 'w-1', 'w-2'] });
+      const states = Object.entries(files).map(([name, file]) => {
+        const { probes, ...state } = context.states[name]!;
+        return [name, { ...state, probes: { ...probes, [MEMBERS_PROBE.name]: `${probes[MEMBERS_PROBE.name]}\ndeleted ${file}` } }] as const;
+      });
+      return { ...context, states: { ...context.states, ...Object.fromEntries(states) } };
+    };
+
+    test.each<[Record<string, string>, RegExp]>([
+      [{ 'w-2': 'log' }, /slipway remove w-2/],
+      [{ 'cp-1': 'database', 'w-2': 'log' }, /slipway backup .* --from-member w-1$/],
+      [{ 'cp-1': 'database', 'w-1': 'database', 'w-2': 'database' }, /slipway backup .* an earlier backup$/],
+    ])('are not touched, and the way out depends on who is whole: %j', (files, hint) => {
+      const refused: object = expect.objectContaining({ code: 'ETCD_FILES_DELETED', hint: expect.stringMatching(hint) });
+      expect(() => etcdSteps(damaged(['cp-1', 'w-1', 'w-2'], files))).toThrow(refused);
+    });
+
+    test('begin anew once they were removed', () => {
+      expect(etcdSteps(damaged(['cp-1', 'w-1'], { 'w-2': 'log' })).map(({ id }) => id)).toContain('w-2/etcd/forget');
+    });
+  });
+
   test('that a restore gave up, and that answer as an etcd of their own, are taken for the cluster no more than the one that was left', () => {
     const [old, restored] = [controlPlanes(['cp-1', 'w-1', 'w-2']), controlPlanes(['w-1'])];
     const split = { ...old, states: { ...old.states, 'w-1': restored.states['w-1']! } };

@@ -52,6 +52,11 @@ describe('a restore from one member', () => {
     expect(refusal(lost({ 'cp-1': DATA, 'w-1': DATA, 'w-2': undefined }), true)).toMatch(/^RESTORE_OTHERS w-1/);
   });
 
+  test('needs the database of the member, and not its log', () => {
+    expect(refusal(lost({ 'cp-1': 'data\ndeleted database' }), true)).toMatch(/^RESTORE_NO_DATA/);
+    expect(refusal(lost({ 'cp-1': `${DATA}\ndeleted log` }), true)).toBeUndefined();
+  });
+
   test('wants room for a second copy before anything is stopped', () => {
     expect(refusal(lost({ 'cp-1': DATA }, 100 * 2 ** 20), true)).toMatch(/^RESTORE_NO_SPACE .*need/);
     expect(refusal(lost({ 'cp-1': DATA }, 2 ** 30), true)).toBeUndefined();

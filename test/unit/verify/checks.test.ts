@@ -824,6 +824,10 @@ test('a request that is not in the audit log is a fault, unless the policy is th
   expect(ask('audit-log', { printed, cluster }).ok).toBe('warn');
 });
 
+test('nothing is known of the audit log of an API server that does not answer', () => {
+  expect(ask('audit-log', { printed: { 'cp-1': 'Unable to connect to the server\nsilent' } }).ok).toBe('untried');
+});
+
 test('the last backup is not judged without a member of etcd that may have made it', () => {
   const members = ['cp-1', 'cp-2'].map((name, i) => `member, ${i}a, started, ${name}, https://10.0.0.1${i}:2380, x, false`).join('\n');
   const situation = { states: { 'cp-1': { ...emptyState, probes: { members } } }, printed: { 'cp-1': 'timer active\nfailure 1 long ago' } };
