@@ -34,6 +34,11 @@ systemctl disable --now ${API_ENDPOINT_UNIT}
 rm -rf ${[DIRECTORY, client.certificatePath, client.keyPath, UNIT_FILE]}
 systemctl daemon-reload`;
 
+/** For how long connections outlive a reload. */
+export const LINGER_MINUTES = 5;
+/** Where the script lies that looks after them meanwhile. */
+export const WATCH_SCRIPT = `${RUN}/watch`;
+
 /** What HAProxy calls the API servers together. */
 export const ENDPOINT_BACKEND = 'control-planes';
 
@@ -101,6 +106,7 @@ export const apiEndpoint: Component = {
             backend: ENDPOINT_BACKEND,
             pauses: askingPauses(cluster),
             spread: SPREAD,
+            lingers: LINGER_MINUTES,
             drains: canDrain(facts),
             servers: controlPlanes(cluster).map((host) => ({ name: host.name, address: nodeAddress(host) })),
           },

@@ -1,19 +1,23 @@
 import { sh } from '../base/quote.ts';
+import { scriptOf } from '../base/scripts.ts';
 import {
   API_ENDPOINT_UNIT,
   apiEndpoint as component,
   CONFIG,
   ENDPOINT_HAS_READ,
   ENDPOINT_READS,
+  LINGER_MINUTES,
+  WATCH_SCRIPT,
   WITHDRAW_ENDPOINT,
 } from '../components/api-endpoint.ts';
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { flanneld } from '../components/flanneld.ts';
 import { kubelet } from '../components/kubelet.ts';
-import { controlPlanes, isEtcdMember, KUBECTL, leasesInEtcd, nodeApiServer, noticeSeconds } from '../components/topology.ts';
+import { API_PORT, controlPlanes, isEtcdMember, KUBECTL, leasesInEtcd, nodeApiServer, noticeSeconds } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired, type StepId } from '../engine/step.ts';
+import { SERVER_STATES } from '../view/endpoint-servers.ts';
 import { isBare, plannedHosts, wasRead, type Context } from './context/context.ts';
 import { memberLists } from './control-plane.ts';
 import { install, type Installation } from './steps/install.ts';
@@ -126,6 +130,16 @@ const servesIn =
   (server: Host): StepId =>
     hasGate(context, server, kubeApiserver) ? servesStep(server, kubeApiserver) : readyStep(server);
 
+const WATCH_UNIT = 'api-endpoint-watch.service';
+const WATCH = `s_server_states() { ${SERVER_STATES}; }
+${scriptOf('phases/former-workers', { UNIT: API_ENDPOINT_UNIT, PORT: API_PORT, LINGERS: 60 * LINGER_MINUTES })}`;
+
+/** The watch comes first: a run that is ended between the two does both again. It ends by itself, or with the load balancer. */
+const RELOAD = sh`systemctl stop ${WATCH_UNIT} 2>/dev/null || :
+printf %s ${WATCH} >${WATCH_SCRIPT}
+systemd-run --quiet --collect --unit=${WATCH_UNIT} --property=BindsTo=${API_ENDPOINT_UNIT} /bin/sh ${WATCH_SCRIPT}
+systemctl reload ${API_ENDPOINT_UNIT}`;
+
 /** A load balancer that runs reads its files again, once the API servers that are new in its list serve. */
 function withReload(context: Context): (installation: Installation) => Desired[] {
   return (installation) => {
@@ -140,7 +154,7 @@ function withReload(context: Context): (installation: Installation) => Desired[]
       summary: 'let the API endpoint read its files again',
       action: {
         kind: 'script',
-        script: `{ ${ENDPOINT_HAS_READ}; } || systemctl reload ${API_ENDPOINT_UNIT}`,
+        script: `{ ${ENDPOINT_HAS_READ}; } || {\n${RELOAD}\n}`,
         done: { probe: ENDPOINT_PROBE.name, lines: ['read'] },
       },
       lane: 'reloads',

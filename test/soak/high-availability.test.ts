@@ -3,6 +3,7 @@ import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { installClient, MODES, startClients } from '../helpers/api-client.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
+import { untilNone } from '../helpers/scenarios.ts';
 
 const HEALTH = `${LOCAL_ETCDCTL} endpoint health --cluster 2>&1`;
 
@@ -48,3 +49,22 @@ test.each(['cp-1', 'cp-2', 'cp-3'])(
     await lab.ok('verify');
   },
 );
+
+test('connections from before a reload do not stay with an API server that has lost its etcd', async () => {
+  const former = await lab.on('w-1', 'pgrep -n haproxy');
+  // It no longer knows what it has read.
+  await lab.on('w-1', 'rm /run/api-endpoint/haproxy.cfg');
+  await lab.ok('repair', '--yes');
+  await lab.ok('verify');
+  const connections = `ss -Htnp state established dport = :6443 | awk '/pid=${former},/ { print $4 }'`;
+  const [address] = (await lab.on('w-1', connections)).split(':');
+  const [host] = Object.entries(await lab.everywhere('hostname -I')).find(([, own]) => own.split(' ').includes(address!))!;
+
+  await lab.on(host, 'systemctl stop etcd');
+  // By themselves they would stay for five minutes.
+  await lab.on('w-1', untilNone(connections, 120));
+  expect(await lab.on('w-1', 'journalctl -o cat -u api-endpoint-watch')).toContain(`ending the former worker ${former}`);
+  expect(await lab.on('w-1', 'systemctl show -P NRestarts api-endpoint')).toBe('0');
+  await lab.ok('repair', '--yes');
+  expect(await lab.kubectl('get events --field-selector reason=NodeNotReady,involvedObject.name=w-1 -o name')).toBe('');
+});

@@ -1,29 +1,9 @@
 import { sh, type Shell } from '../../base/quote.ts';
 import { count } from '../../base/words.ts';
-import { ENDPOINT_BACKEND, ENDPOINT_SOCKET } from '../../components/api-endpoint.ts';
 import { API_ENDPOINT_PORT, controlPlanes, isNode } from '../../components/topology.ts';
+import { SERVER_STATES } from '../../view/endpoint-servers.ts';
 import { asked } from './health.ts';
 import { failing, list, verdict, type CheckContext, type VerifyCheck, type VerifyFinding } from './verify.ts';
-
-const QUESTION = `show servers state ${ENDPOINT_BACKEND}`;
-const PERL =
-  'socket($s, PF_UNIX, SOCK_STREAM, 0) && connect($s, sockaddr_un($ARGV[0])) or exit 1; syswrite $s, "$ARGV[1]\\n"; print while <$s>';
-const PYTHON =
-  'import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); s.sendall((sys.argv[2] + "\\n").encode()); print(s.makefile().read())';
-
-/**
- * Shell text that prints a line for each API server, by what the node's own load balancer has seen of it: its host, and `up` or `down`. Debian and SUSE
- * always have perl, RHEL has a python of its own; where neither is, it prints nothing.
- *
- * @see https://docs.haproxy.org/3.0/management.html ("show servers state": srv_op_state is 0 where a server is down)
- */
-const SERVERS = sh`for s_p in perl python3 /usr/libexec/platform-python; do
-  command -v "$s_p" >/dev/null || continue
-  case $s_p in
-    perl) perl -MSocket -e ${PERL} ${ENDPOINT_SOCKET} ${QUESTION} ;;
-    *) "$s_p" -c ${PYTHON} ${ENDPOINT_SOCKET} ${QUESTION} ;;
-  esac && break
-done 2>/dev/null | awk -v backend=${ENDPOINT_BACKEND} '$2 == backend { print $4, ($6 == 0 ? "down" : "up") }'`;
 
 /**
  * An API server answers a question without TLS by 400: that shows that it was reached, without a certificate. A load balancer of the user's
@@ -41,7 +21,7 @@ export const apiEndpoint: VerifyCheck = {
     const judged: Shell = sh`grep -xF ${controlPlanes(cluster)
       .flatMap(({ name }) => [`${name} up`, `${name} down`])
       .join('\n')}`;
-    return `s_servers() { ${endpoint === 'node-local' ? `${SERVERS} | ${judged}` : ':'}; }
+    return `s_servers() { ${endpoint === 'node-local' ? `${SERVER_STATES} | cut -d' ' -f1,2 | ${judged}` : ':'}; }
 s_end=$(($(date +%s) + ${patience}))
 until s_said=$(${sh`s_get ${address} ${port}`} /readyz); s_seen=$(s_servers); case $s_said,$s_seen in *' down'*) false ;; HTTP*) true ;; *) false ;; esac || [ "$(date +%s)" -ge "$s_end" ]; do sleep 0.3; done
 printf '%s\\n@servers\\n%s\\n' "$s_said" "$s_seen"`;
