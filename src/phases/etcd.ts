@@ -11,10 +11,9 @@ import { stepId, waiting, type Desired, type FileAction, type ScriptAction, type
 import { plannedHosts, stateOf, wasRead, type Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { untilDone } from './steps/manifests.ts';
-import { lossesOf } from '../view/etcd-files.ts';
+import { lossesOf } from '../view/etcd-losses.ts';
 import {
   dataSize,
-  deletedOn,
   hasData,
   hasLostData,
   knownMembers,
@@ -191,7 +190,7 @@ const isOut = (known: KnownMembers | undefined, host: Host): boolean =>
 /** Any restart of such a member would be its end. Throws ETCD_FILES_DELETED (refused). */
 function refuseLostFiles(context: Context, known: KnownMembers | undefined): void {
   const members = etcdMembers(context.cluster).filter((host) => !isOut(known, host));
-  const loss = lossesOf(members, (host) => deletedOn(context, host)).find(({ host }) => plannedHosts(context).includes(host));
+  const loss = lossesOf(context, members).find(({ host }) => plannedHosts(context).includes(host));
   if (loss === undefined) return;
   throw new SlipwayError(loss.message, {
     code: 'ETCD_FILES_DELETED',

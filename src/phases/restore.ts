@@ -10,7 +10,7 @@ import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { etcdSpace } from './etcd-space.ts';
 import { isLoaded } from './rollout/turn.ts';
 import { untilDone } from './steps/manifests.ts';
-import { dataSize, deletedOn, secondsForData, hasData, knownMembers, peerUrl } from '../view/members.ts';
+import { dataSize, secondsForData, hasData, hasDatabase, knownMembers, peerUrl } from '../view/members.ts';
 
 /** The host whose etcd is left is the one of the limit. */
 export interface RestoreFrom {
@@ -105,7 +105,7 @@ export function refuseRestore(context: Context, { othersAreGone }: RestoreFrom):
   const refuse = (code: string, message: string, hint: string): never => {
     throw new SlipwayError(message, { code, category: 'refused', where: { host: member }, hint });
   };
-  if (!isEtcdMember(host) || !hasData(context, host) || deletedOn(context, host).includes('database'))
+  if (!isEtcdMember(host) || !hasDatabase(context, host))
     refuse('RESTORE_NO_DATA', `${member} has no data of etcd`, 'name the host whose etcd is to be kept');
   const members = knownMembers(context)?.members;
   if (members?.every(({ name }) => name === member)) return;

@@ -1,11 +1,11 @@
 import * as z from 'zod';
 import { SlipwayError } from '../base/errors.ts';
+import { scriptOf } from '../base/scripts.ts';
 import { list } from '../base/words.ts';
 import { DATA, ETCDCTL, HAS_SERVED, LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { controlPlanes, nodeAddress, servers } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { readAnswer } from './answer.ts';
-import { deletedFiles, PRINT_DELETED_FILES, type EtcdFile } from './etcd-files.ts';
 import type { Observed } from './observed.ts';
 
 /** A member as etcd itself lists it. */
@@ -42,7 +42,7 @@ sed 's/^/restored /' ${RESTORED_FROM} 2>/dev/null
 ls ${DATA} 2>/dev/null | sed -n 's/^before-restore-/kept &/p'
 for s_p in ${SENT} ${DATA}/restored; do [ ! -e $s_p ] || echo "begun $(du -s -B1 $s_p | cut -f 1)"; done
 [ ! -d ${DATA}/member ] || timeout 3 bash -c 'exec 3<>/dev/tcp/127.0.0.1/2381 && printf "GET /health HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3' 2>/dev/null | grep -o NOSPACE
-${PRINT_DELETED_FILES}
+${scriptOf('view/etcd-files', { DATA, MARKER: HAS_SERVED })}
 ${PRINT_MEMBERS}`,
 };
 
@@ -63,9 +63,13 @@ export const lacksSpace = (observed: Pick<Observed, 'states'>, host: Host): bool
 /** Whether etcd had data on a host and has none: they are lost, or their disk is not mounted. */
 export const hasLostData = (observed: Pick<Observed, 'states'>, host: Host): boolean => linesFrom(observed, host).includes('gone');
 
-/** What is missing of the data that a host has. */
-export const deletedOn = ({ states }: Pick<Observed, 'states'>, { name }: Host): EtcdFile[] =>
-  deletedFiles(states[name]?.probes[MEMBERS_PROBE.name]);
+/** What is missing of the data that a host has. etcd goes on with files that were deleted, and says that it is well: what they hold is lost when it ends. */
+export const deletedOn = (observed: Pick<Observed, 'states'>, host: Host): ('database' | 'log')[] =>
+  (['database', 'log'] as const).filter((file) => linesFrom(observed, host).includes(`deleted ${file}`));
+
+/** Whether etcd can be restored from what a host has. */
+export const hasDatabase = (observed: Pick<Observed, 'states'>, host: Host): boolean =>
+  hasData(observed, host) && !deletedOn(observed, host).includes('database');
 
 /** The member that a host was, where it has nothing of it any more: that leaves etcd before the host is added again. */
 export const lostMember = (observed: Pick<Observed, 'states'>, host: Host, members: readonly Member[]): Member | undefined =>

@@ -4,7 +4,7 @@ import { ETCDCTL } from '../../components/etcd.ts';
 import { etcdMembers, isControlPlane, isEtcdMember } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { readAnswer } from '../../view/answer.ts';
-import { deletedFiles, lossesOf, PRINT_DELETED_FILES } from '../../view/etcd-files.ts';
+import { lossesOf } from '../../view/etcd-losses.ts';
 import { peerUrl, splitOf } from '../../view/members.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
 import { failing, list, verdict, warning, type CheckContext, type VerifyFinding, type VerifyCheck } from './verify.ts';
@@ -38,8 +38,7 @@ export const etcd: VerifyCheck = {
   title: 'Every etcd member is well, and the members are the etcd hosts',
   covers: isEtcdMember,
   probe(host, context) {
-    const health = healthProbe(context, { host, component: 'etcd' });
-    const own = health && `${health}\necho '@files'\n${PRINT_DELETED_FILES}`;
+    const own = healthProbe(context, { host, component: 'etcd' });
     if (!isControlPlane(host)) return own;
     // The members as its API server sees them, wherever they run.
     return `${own ?? ''}
@@ -61,7 +60,8 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
     });
     // What either says of its members and its leader would send the operator to mend the other.
     const split = splitOf(views.map(({ host, members }) => ({ by: host, peerUrls: members.flatMap(({ peerURLs }) => peerURLs) })));
-    const losses = lossesOf(hosts, (host) => deletedFiles(context.seen(host)));
+    // A run has refused or replaced what was damaged before it.
+    const losses = context.statesAreCurrent ? lossesOf(context, [...hosts, ...unreadMembers(context)]) : [];
     const findings = [
       ...losses.map(({ host, message, hint }) => failing(host.name, message, { hint })),
       ...(views.length === 0 ? quorumFindings(context) : []),
@@ -82,6 +82,8 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
   },
 };
 
+const unreadMembers = ({ unread }: CheckContext): Host[] => unread.map(({ host }) => host).filter(isEtcdMember);
+
 /** Identifiers have 64 bits, more than a number of JavaScript can hold. */
 const withWholeIds = (json: string): string => json.replace(/":(\d{15,})/g, '":"$1"');
 
@@ -95,7 +97,7 @@ function quorumFindings(context: CheckContext): VerifyFinding[] {
 }
 
 function memberFindings(context: CheckContext, views: readonly { host: Host; members: Members }[]): VerifyFinding[] {
-  const silent = context.unread.map(({ host }) => host).filter(isEtcdMember);
+  const silent = unreadMembers(context);
   const known = [...etcdMembers(context.cluster), ...silent.filter(({ named }) => named)];
   const expected = known.map(({ name }) => name);
   const isOurs = (name: string): boolean => expected.includes(name) || context.leftOut.includes(name);

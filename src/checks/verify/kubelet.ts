@@ -4,6 +4,7 @@ import { count, several } from '../../base/words.ts';
 import { ALL_TASKS, containerdPlace } from '../../components/containerd.ts';
 import { LOG_LINKS } from '../../components/kubelet.ts';
 import { BIN, isNode } from '../../components/topology.ts';
+import { isPodName } from '../../view/pod-names.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
 import { failing, verdict, warning, type CheckContext, type VerifyCheck, type VerifyFinding } from './verify.ts';
 
@@ -47,9 +48,10 @@ const runtimeFindings = (context: CheckContext): VerifyFinding[] =>
 const forgottenFindings = (context: CheckContext): VerifyFinding[] =>
   asked(context).flatMap((host) => {
     // A pod whose logs are gone too is known by its uid.
-    const pods = [...context.seen(host)!.matchAll(/^@forgotten (?:([a-z0-9-]{1,63})_([a-z0-9.-]{1,253})|\*)_([\da-f-]{32,36})$/gm)].map(
-      ([, namespace, name, uid]) => (name === undefined ? uid! : `${namespace}/${name}`),
-    );
+    const pods = [...context.seen(host)!.matchAll(/^@forgotten (\S+)_([\da-f-]{32,36})$/gm)].map(([, directory, uid]) => {
+      const pod = directory!.replace('_', '/');
+      return isPodName(pod) ? pod : uid!;
+    });
     if (pods.length === 0) return [];
     return warning(host.name, `containerd has forgotten containers that still run, perhaps beside new ones: ${several(pods, 'pods')}`, {
       hint: 'kubectl delete pod ends old and new ones',

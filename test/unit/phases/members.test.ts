@@ -128,8 +128,8 @@ esac; }`;
   });
 
   describe('whose files were deleted', () => {
-    const damaged = (members: readonly string[], files: Readonly<Record<string, string>>): Context => {
-      const context = controlPlanes(members, { data: ['cp-1', 'w-1', 'w-2'] });
+    const damaged = (members: readonly string[], files: Readonly<Record<string, string>>, data = ['cp-1', 'w-1', 'w-2']): Context => {
+      const context = controlPlanes(members, { data });
       const states = Object.entries(files).map(([name, file]) => {
         const { probes, ...state } = context.states[name]!;
         return [name, { ...state, probes: { ...probes, [MEMBERS_PROBE.name]: `${probes[MEMBERS_PROBE.name]}\ndeleted ${file}` } }] as const;
@@ -144,6 +144,11 @@ esac; }`;
     ])('are not touched, and the way out depends on who is whole: %j', (files, hint) => {
       const refused: object = expect.objectContaining({ code: 'ETCD_FILES_DELETED', hint: expect.stringMatching(hint) });
       expect(() => etcdSteps(damaged(['cp-1', 'w-1', 'w-2'], files))).toThrow(refused);
+    });
+
+    test('cannot count on a member without data', () => {
+      const refused: object = expect.objectContaining({ hint: expect.stringMatching(/slipway backup .* --from-member w-2$/) });
+      expect(() => etcdSteps(damaged(['cp-1', 'w-1', 'w-2'], { 'cp-1': 'log' }, ['cp-1', 'w-2']))).toThrow(refused);
     });
 
     test('begin anew once they were removed', () => {
