@@ -13,6 +13,8 @@ export const DEFRAG_SCRIPT = '/etc/etcd/defrag';
 /** Lies outside of the data, which may be on a disk that is not mounted: etcd has served on this host. */
 export const HAS_SERVED = '/etc/etcd/has-served';
 const AWAIT_DATA = '/etc/etcd/await-data';
+const RECONNECT = '/etc/etcd/reconnect';
+const LOCAL_URL = 'https://127.0.0.1:2379';
 /** Started with etcd, which wants the timer. */
 const DEFRAG = { service: `${UNITS}/etcd-defrag.service`, timer: `${UNITS}/etcd-defrag.timer` };
 
@@ -60,6 +62,7 @@ export const etcd: Component = {
           mode: '0755',
           reloaded: true,
         },
+        { path: RECONNECT, from: { template: 'etcd/reconnect.sh.hbs', data: { url: LOCAL_URL } }, mode: '0755', reloaded: true },
         {
           path: DEFRAG_SCRIPT,
           from: {
@@ -114,11 +117,18 @@ export const etcd: Component = {
         scored: true,
         template: 'etcd/etcd.service.hbs',
         creates: [HAS_SERVED],
-        data: { binary: `${BIN}/etcd`, data: DATA, awaitData: AWAIT_DATA, marker: HAS_SERVED, oomScore: oomScore(facts, 'server') },
+        data: {
+          binary: `${BIN}/etcd`,
+          data: DATA,
+          awaitData: AWAIT_DATA,
+          reconnect: RECONNECT,
+          marker: HAS_SERVED,
+          oomScore: oomScore(facts, 'server'),
+        },
         flags: [
           { name: 'name', value: host.name },
           { name: 'data-dir', value: DATA },
-          { name: 'listen-client-urls', value: `https://127.0.0.1:2379,${etcdClientUrl(host)}` },
+          { name: 'listen-client-urls', value: `${LOCAL_URL},${etcdClientUrl(host)}` },
           { name: 'advertise-client-urls', value: etcdClientUrl(host) },
           { name: 'listen-peer-urls', value: `https://${address}:2380` },
           { name: 'initial-advertise-peer-urls', value: `https://${address}:2380` },
@@ -166,7 +176,7 @@ export function bootstrapEnvironment(
 
 /** The members that an API server talks to: its own, or all when it has none. */
 export function etcdServers(cluster: Cluster, host: Host): string {
-  return isEtcdMember(host) ? 'https://127.0.0.1:2379' : etcdMembers(cluster).map(etcdClientUrl).join(',');
+  return isEtcdMember(host) ? LOCAL_URL : etcdMembers(cluster).map(etcdClientUrl).join(',');
 }
 
 /** etcdctl on a member's host, with its own certificate, which is a client's too. */
@@ -174,7 +184,7 @@ export const etcdctlOfMember = (endpoints: string): string =>
   `${BIN}/etcdctl --endpoints=${endpoints} --cacert=${MEMBER_PKI}/ca.crt --cert=${MEMBER_PKI}/server.crt --key=${MEMBER_PKI}/server.key`;
 
 /** The same, talking to nobody else. */
-export const LOCAL_ETCDCTL = etcdctlOfMember('https://127.0.0.1:2379');
+export const LOCAL_ETCDCTL = etcdctlOfMember(LOCAL_URL);
 
 /** The same for scripts that units run, talking to `$url`. systemd may have a proxy for everybody, which would get what is meant for another member. */
 export const ETCDCTL_AT_URL = `HTTPS_PROXY='' https_proxy='' ${etcdctlOfMember('"$url"')}`;

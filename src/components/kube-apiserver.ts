@@ -54,6 +54,9 @@ export const signingKeyFile = ({ components }: Cluster): string =>
 
 const tools = { kubectl: '/usr/local/bin/kubectl', etcdctl: '/usr/local/bin/etcdctl' } as const;
 
+/** Keeps clients away from an API server without etcd: see the script. The API server's unit wants this one. */
+const FENCE = { script: `${CONFIG}/fence`, unit: 'kube-apiserver-fence.service' };
+
 /** For the requests in flight, when the load balancers have noticed that it ends. */
 const DRAIN_SECONDS = 26;
 
@@ -62,7 +65,7 @@ export const kubeApiserver: Component = {
   summary: 'The cluster’s API; the only client of etcd.',
   runsOn: isControlPlane,
   rollout: 'one-by-one',
-  ownedPaths: [`${UNITS}/kube-apiserver.service`, ...Object.values(tools)],
+  ownedPaths: [`${UNITS}/kube-apiserver.service`, `${UNITS}/${FENCE.unit}`, ...Object.values(tools)],
   sharedPaths: ['/var/log/kubernetes'],
   declare({ cluster, host, facts }) {
     const address = nodeAddress(host);
@@ -103,6 +106,18 @@ export const kubeApiserver: Component = {
             data: { etcdctl: `${BIN}/etcdctl`, settings: etcdctlSettings(cluster, host) },
           },
           mode: '0755',
+          reloaded: true,
+        },
+        {
+          path: FENCE.script,
+          from: { template: 'kube-apiserver/fence.sh.hbs', data: { etcdctl: `${TOOLS}/etcdctl`, kubectl: KUBECTL, port: API_PORT } },
+          mode: '0700',
+          reloaded: true,
+        },
+        {
+          path: `${UNITS}/${FENCE.unit}`,
+          from: { template: 'kube-apiserver/kube-apiserver-fence.service.hbs', data: { script: FENCE.script } },
+          mode: '0644',
           reloaded: true,
         },
       ],
@@ -152,6 +167,7 @@ export const kubeApiserver: Component = {
         data: {
           binary: `${BIN}/kube-apiserver`,
           kubectl: KUBECTL,
+          fence: FENCE,
           oomScore: oomScore(facts, 'server'),
           stopSeconds: noticeSeconds(cluster) + DRAIN_SECONDS,
         },

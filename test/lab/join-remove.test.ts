@@ -167,6 +167,7 @@ describe('a cluster of one control plane and one worker', () => {
     expect(await members()).toEqual(['cp-1 started', 'cp-2 started', 'cp-3 started']);
     expect(await nodes()).toEqual(['cp-1', 'cp-2', 'cp-3', 'w-2']);
     for (const host of ['cp-1', 'cp-3', 'w-2']) expect(await servers(host)).toBe('cp-1 cp-2 cp-3');
+    for (const host of ['cp-1', 'cp-3']) expect(await lab.on(host, 'systemctl is-active kube-apiserver-fence')).toBe('active');
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
   });
 

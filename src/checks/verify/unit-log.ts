@@ -143,6 +143,8 @@ const signs: readonly Sign[] = [
   },
   { pattern: /exec format error|status=203\/EXEC/i, hint: 'its binary cannot be run: slipway apply delivers it anew' },
   { pattern: /swap/i, hint: 'swap is on: swapoff -a, and take it out of /etc/fstab' },
+  // Its fence has killed it, not the kernel.
+  { pattern: /the API server starts when it does/, hint: 'mend etcd: the API server starts by itself then' },
   { pattern: /status=137|signal=?9|killed, status=9|oom/i, hint: 'it was killed, perhaps for want of memory: dmesg | grep -i oom' },
   {
     pattern: /127\.0\.0\.1:2379.*(?:refused|deadline)|(?:refused|deadline).*127\.0\.0\.1:2379/i,

@@ -82,7 +82,7 @@ describe('templates', () => {
       if (path.endsWith('.json')) JSON.parse(text);
       if (/\.(yaml|conf)$/.test(path) && !/sysctl|modules|service\.d|logind|tmpfiles/.test(path))
         for (const document of parseAllDocuments(text)) expect(document.errors).toEqual([]);
-      if (path.endsWith('.service') && !/-(defrag|certificates)\.service$/.test(path))
+      if (path.endsWith('.service') && !/-(defrag|certificates|fence)\.service$/.test(path))
         for (const section of ['[Unit]', '[Service]', '[Install]', 'SLIPWAY_INPUTS=']) expect(text).toContain(section);
     }
   });

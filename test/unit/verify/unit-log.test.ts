@@ -1,4 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
+import { packageText } from '../../../src/base/package-root.ts';
 import { explainUnits, hintFor, lastWords, relevantLines } from '../../../src/checks/verify/unit-log.ts';
 
 const at = (seconds: number, text: string): string => `2026-11-21T08:35:${String(seconds).padStart(2, '0')}+0000 w-1 kubelet[123]: ${text}`;
@@ -89,4 +90,9 @@ test('what a failed wait printed is cut down to what explains it', () => {
   expect(explained.evidence).not.toContain('small talk');
   expect(explained.hint).toMatch(/another process has the port/);
   expect(explainUnits('tar: no such file')).toEqual({ evidence: 'tar: no such file' });
+});
+
+test('an API server that was fenced is not taken for one without memory', () => {
+  const [said] = /Error: [^']+/.exec(packageText('templates/kube-apiserver/fence.sh.hbs'))!;
+  expect(hintFor(['systemd: kube-apiserver.service: Main process exited, code=killed, status=9/KILL', said])).toMatch(/^mend etcd/);
 });
