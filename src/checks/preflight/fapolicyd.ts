@@ -1,6 +1,15 @@
 import { finding, perHost, type PreflightCheck } from './preflight.ts';
 
-const trusted = ['/opt/slipway', '/etc/slipway', '/etc/flannel', '/etc/etcd', '/var/lib/kubelet', '/var/lib/containerd', '/run/containerd'];
+/** Users have written these to their rules: a program of ours elsewhere would not run on their hosts. */
+export const PROGRAM_DIRECTORIES = [
+  '/opt/slipway',
+  '/etc/slipway',
+  '/etc/flannel',
+  '/etc/etcd',
+  '/var/lib/kubelet',
+  '/var/lib/containerd',
+  '/run/containerd',
+];
 
 export const fapolicyd: PreflightCheck = {
   id: 'fapolicyd',
@@ -10,7 +19,7 @@ export const fapolicyd: PreflightCheck = {
       facts.fapolicyd
         ? finding('error', name, {
             what: 'fapolicyd is at work, and lets nothing run that no package brought',
-            hint: `Allow it: printf 'allow perm=any all : dir=%s/\\n' ${trusted.join(' ')} >/etc/fapolicyd/rules.d/30-slipway.rules, then fagenrules --load.`,
+            hint: `Allow it: printf 'allow perm=any all : dir=%s/\\n' ${PROGRAM_DIRECTORIES.join(' ')} >/etc/fapolicyd/rules.d/30-slipway.rules, then fagenrules --load.`,
           })
         : undefined,
     ]),

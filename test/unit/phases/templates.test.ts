@@ -2,6 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { parseAllDocuments } from 'yaml';
 import { apply } from '../../../playbooks/apply.ts';
 import { packageText, templateNames } from '../../../src/base/package-root.ts';
+import { PROGRAM_DIRECTORIES } from '../../../src/checks/preflight/fapolicyd.ts';
 import { CONTROL_PLANE_TAINT } from '../../../src/config/taints.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
@@ -70,6 +71,14 @@ describe('templates', () => {
       expect(bare.filter((inner) => !safe.includes(inner))).toEqual([]);
     },
   );
+
+  test('of scripts are written where fapolicyd lets them run', () => {
+    const scripts = makePlan(apply, contextOf(), {}).steps.flatMap(({ action }) =>
+      action.kind === 'file' && action.mode.startsWith('07') ? [action.path] : [],
+    );
+    expect(scripts).not.toEqual([]);
+    expect(scripts.filter((path) => !PROGRAM_DIRECTORIES.some((directory) => path.startsWith(`${directory}/`)))).toEqual([]);
+  });
 
   test('render, for a whole cluster, to files that their readers can parse', () => {
     const { steps } = makePlan(apply, contextOf(), {});
