@@ -67,7 +67,7 @@ export const etcd: Component = {
           path: DEFRAG_SCRIPT,
           from: {
             template: 'etcd/defrag.sh.hbs',
-            data: { etcdctlAtUrl: ETCDCTL_AT_URL },
+            data: { etcdctlAtUrl: ETCDCTL_AT_URL, url: LOCAL_URL },
           },
           mode: '0755',
           reloaded: true,

@@ -120,11 +120,11 @@ export function judgedHosts(context: Context): Host[] {
 }
 
 function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, problem }: Known, wait?: number): VerifyContext {
-  const { facts, states, versions, hostVersions, inventory, now, render } = context;
+  const { facts, states, versions, hostVersions, inventory, now, render, limit } = context;
   const unread = (context.unread ?? []).map(({ host, error }) => ({ host, why: error.message, hint: error.hint }));
   const hosts = judgedHosts(context);
   return {
-    ...{ facts, states, versions, hostVersions, inventory, now, render, runner, emit, stop, unread },
+    ...{ facts, states, versions, hostVersions, inventory, now, render, limit, runner, emit, stop, unread },
     cluster: { ...context.cluster, hosts },
     leftOut: context.cluster.hosts
       .filter((host) => !hosts.includes(host) && !unread.some((one) => one.host.name === host.name))

@@ -89,9 +89,10 @@ describe('drift', () => {
     await lab.on('w-1', 'ip link delete cni0; rm -r /var/lib/cni /run/flannel; mv /etc/cni /tmp/cni');
     await lab.on('w-2', 'rm /run/containerd/containerd.sock');
     await expect(callServer(lab, address)).rejects.toThrow();
-    await lab.on('cp-1', 'ip route flush root 10.244.0.0/16');
+    await lab.on('cp-1', 'ip route flush root 10.244.0.0/16; systemctl stop kube-apiserver-fence');
 
     await lab.ok('repair', '--yes');
+    expect(await lab.on('cp-1', 'systemctl is-active kube-apiserver-fence')).toBe('active');
     await callServer(lab, address);
     expect(await lab.kubectl('get pod server -o jsonpath={..restartCount}')).toBe('0');
     // The plugins take the file for one of their own.

@@ -114,5 +114,6 @@ test('connections from before a reload do not stay with an API server that has l
   expect(await lab.on('w-1', 'journalctl -o cat -u api-endpoint-watch')).toContain(`ending the former worker ${former}`);
   expect(await lab.on('w-1', 'systemctl show -P NRestarts api-endpoint')).toBe('0');
   await lab.ok('repair', '--yes');
+  expect(await lab.on(host, 'systemctl is-active kube-apiserver-fence')).toBe('active');
   expect(await lab.kubectl('get events --field-selector reason=NodeNotReady,involvedObject.name=w-1 -o name')).toBe('');
 });

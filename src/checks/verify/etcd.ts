@@ -60,8 +60,10 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
     });
     // What either says of its members and its leader would send the operator to mend the other.
     const split = splitOf(views.map(({ host, members }) => ({ by: host, peerUrls: members.flatMap(({ peerURLs }) => peerURLs) })));
-    // A run has refused or replaced what was damaged before it.
-    const losses = context.statesAreCurrent ? lossesOf(context, [...hosts, ...unreadMembers(context)]) : [];
+    // On the hosts that it was for, a run has refused or replaced what was damaged.
+    const losses = lossesOf(context, [...hosts, ...unreadMembers(context)]).filter(
+      ({ host }) => context.statesAreCurrent || context.limit?.includes(host.name) === false,
+    );
     const findings = [
       ...losses.map(({ host, message, hint }) => failing(host.name, message, { hint })),
       ...(views.length === 0 ? quorumFindings(context) : []),

@@ -29,6 +29,8 @@ export interface VerifyContext {
   states: Readonly<Record<string, HostState>>;
   /** They were gathered a moment ago, and nothing was changed since. */
   statesAreCurrent: boolean;
+  /** Names of the only hosts that the run before has planned for; undefined: all. */
+  limit?: readonly string[] | undefined;
   versions: ComponentVersions;
   /** What single hosts are to have instead, by name. */
   hostVersions?: Readonly<Record<string, ComponentVersions>> | undefined;

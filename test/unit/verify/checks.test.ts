@@ -4,6 +4,7 @@ import { verifyChecks } from '../../../src/checks/verify/index.ts';
 import { verdict, failing, warning } from '../../../src/checks/verify/verify.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
 import { emptyState } from '../../../src/engine/state.ts';
+import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { clusterOf, hosts } from '../preflight/hosts.ts';
 import { createAuthority } from '../../../src/pki/authorities.ts';
 import { ask, context, NOW, quick, trialOf, type Situation } from './situation.ts';
@@ -509,6 +510,16 @@ describe('etcd', () => {
     const result = ask('etcd', { printed: printed(members, statuses) });
     expect(result.ok).toBe(ok);
     expect(result.message).toMatch(message);
+  });
+
+  test.each<[string, Situation, string]>([
+    ['by itself', {}, 'fail'],
+    ['after a run for other hosts', { statesAreCurrent: false, limit: ['w-1'] }, 'fail'],
+    ['after a run for that host', { statesAreCurrent: false, limit: ['cp-1'] }, 'pass'],
+    ['after a run for all', { statesAreCurrent: false }, 'pass'],
+  ])('had lost its log when it was read, and is verified %s', (_, situation, ok) => {
+    const states = { 'cp-1': { ...emptyState, probes: { [MEMBERS_PROBE.name]: 'deleted log' } } };
+    expect(ask('etcd', { ...situation, states, printed: printed([member('cp-1')], [status()]) }).ok).toBe(ok);
   });
 });
 
