@@ -45,7 +45,7 @@ const measured = { bytes: 16 << 20, ms: 500 };
 /** The functions by which a host takes an archive: the next bytes of its input, or what it is told by whom others vouch for. */
 export const obtaining = (authorityPem: string | undefined): Shell =>
   authorityPem === undefined
-    ? 's_obtain() { head -c "$3" >"$4"; }\ns_share() { :; }\n'
+    ? 's_obtain() { s_read "$3" >"$4"; }\ns_share() { :; }\n'
     : scriptOf('engine/obtain', { AUTHORITY: authorityPem, GIVING });
 
 /** Gives archives until its input ends. Prints `giving PORT`. */

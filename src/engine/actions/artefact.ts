@@ -28,5 +28,5 @@ export interface Delivery {
 
 /** Receives one archive from standard input. `report`: how the outcome is told, as index, id and digest of the step. */
 export function receive({ name, version, size, sha256, digest, compression }: Delivery, report: readonly (string | number)[]): Shell {
-  return sh`s_receive ${report} ${name} ${version} ${size} ${sha256} ${digest} ${compression === 'zstd' ? 'zstd -dcq' : 'gzip -dc'}\n`;
+  return sh`s_receive ${report} ${name} ${version} ${size} ${sha256} ${digest} ${compression}\n`;
 }

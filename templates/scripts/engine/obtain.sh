@@ -9,7 +9,7 @@ s_obtain() {
     while read -r s_from s_port && [ "$s_from" = wait ]; do :; done
     case $s_from in
       '') return 1 ;;
-      here) head -c "$3" >"$4"; return ;;
+      here) s_read "$3" >"$4"; return ;;
       *) s_take "$2" "$4" "$3" </dev/null && return ;;
     esac
   done

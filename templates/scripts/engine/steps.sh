@@ -43,7 +43,11 @@ vacate() {
 note() {
   s_f=$VAR/before/$1; s_e=$2
   grep -qs -e "^${s_e%%=*}[= ]" -e "^${s_e%%=*}$" "$s_f" && return 0
-  case $1 in units) s_e="$s_e $(systemctl is-enabled "$2" 2>/dev/null) $(systemctl is-active "$2" 2>/dev/null)" || : ;; esac
+  if [ "$1" = units ]; then
+    s_was=$(systemctl is-enabled "$2" 2>/dev/null) || :
+    # What has no file cannot be started again.
+    case $s_was in '' | not-found) ;; *) s_e="$s_e $s_was $(systemctl is-active "$2" 2>/dev/null)" || : ;; esac
+  fi
   s_append "$s_f" "$s_e"
 }
 s_log() { [ ! -d "$VAR/before" ] || printf '{"run":"%s","step":"%s","result":"%s"}\n' "$ID" "$1" "$2" >>"$VAR/journal.ndjson"; }

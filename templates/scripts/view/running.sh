@@ -22,7 +22,7 @@ while IFS='=' read -r s_key s_value; do
     s_told="$s_told
 \#^/proc/$s_pid/exe #$s_version
 s#^/proc/$s_pid/cmdline:--#flag $s_id #p"
-  else
+  elif [ -L "$BIN/$s_id" ] || [ -e "/etc/systemd/system/$s_id.service" ] || [ -e "/usr/lib/systemd/system/$s_id.service" ]; then
     readlink "$BIN/$s_id" | sed -n "$s_version"
     cat "/etc/systemd/system/$s_id.service" "/usr/lib/systemd/system/$s_id.service" 2>/dev/null | sed -nE "s/^ *//; s/ *\\\\$//; s/\"//g; s#^--($FLAGS)=(.*)#flag $s_id \1=\2#p"
   fi

@@ -1,8 +1,9 @@
 import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { sha256Of } from '../../../src/base/digest.ts';
 import { deliveryBatch } from '../../../src/engine/batch.ts';
 import { takeLock } from '../../../src/engine/lock.ts';
@@ -108,4 +109,41 @@ test('of bytes with another digest nothing stays', async () => {
   const host = shellHost('h', { root });
   expect(await deliver(host, { sha256: '0'.repeat(64) })).toContain('the bytes that arrived are not the ones that were sent\n@t failed 0');
   expect(filesOn(host)).toEqual([]);
+});
+
+describe('of several archives in one stream', () => {
+  const NAMES = ['first', 'second', 'third'];
+  /** Of no size that is read at once, and not to be compressed. */
+  const bytesOf = (name: string): Buffer => createHash('shake256', { outputLength: 300_001 }).update(name).digest();
+
+  async function deliverAll(ahead: string): Promise<ShellHost> {
+    const archives = NAMES.map((name) => {
+      const path = join(root, `${name}.tar.zst`);
+      writeFileSync(join(root, name), bytesOf(name));
+      execFileSync('tar', ['--zstd', '-cf', path, name], { cwd: root });
+      const bytes = readFileSync(path);
+      return { ...artefact, name, path, size: bytes.length, sha256: sha256Of(bytes), compression: 'zstd' } as const;
+    });
+    const steps = NAMES.map((name) => ({ ...step, id: stepId('h', 'deliver', name) }));
+    const { script, stdin } = deliveryBatch(steps, archives, { run: 'r', token: 't', bytes: async () => undefined, onSent: () => {} });
+    const host = shellHost('h', { root, run: 'r', bin: join(root, 'bin') });
+    await host.run(ahead + script, { stdin });
+    return host;
+  }
+
+  test.each<[string, Record<string, string>]>([
+    ['as they are here', {}],
+    ['with the dd of others', { dd: 'echo "dd (uutils coreutils) 0.2.2"' }],
+    ['with a zstd before 1.5.4', { zstd: 'case $* in *asyncio*) exit 1 ;; esac; PATH=${PATH#*:} exec zstd "$@"' }],
+  ])('each gets its own bytes, with programs %s', async (_, programs) => {
+    for (const [name, text] of Object.entries(programs)) put(join(root, 'bin', name), `#!/bin/sh\n${text}\n`);
+    const host = await deliverAll('');
+    for (const name of NAMES) expect(sha256Of(readFileSync(join(host.root, 'opt', name, '1', name)))).toBe(sha256Of(bytesOf(name)));
+  });
+
+  test('none is unpacked before those ahead of it are in their places', async () => {
+    const seen = join(root, 'seen');
+    await deliverAll(`mkdir() { [ "$1" != new ] || echo $(ls "$OPT") >>${seen}; command mkdir "$@"; }\n`);
+    expect(readFileSync(seen, 'utf8')).toBe('\nfirst\nfirst second\n');
+  });
 });
