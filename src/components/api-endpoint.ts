@@ -107,6 +107,7 @@ export const apiEndpoint: Component = {
             pauses: askingPauses(cluster),
             spread: SPREAD,
             lingers: LINGER_MINUTES,
+            sole: controlPlanes(cluster).length === 1,
             drains: canDrain(facts),
             servers: controlPlanes(cluster).map((host) => ({ name: host.name, address: nodeAddress(host) })),
           },

@@ -2,6 +2,7 @@ import { expect, test } from '@jest/globals';
 import { askingPauses, returnSeconds } from '../../../src/components/api-endpoint.ts';
 import type { Cluster, Host } from '../../../src/config/cluster.ts';
 import { contextOf } from '../phases/context.ts';
+import { contentsOf, type Differences } from './written.ts';
 
 const of = (nodes: number): Cluster => {
   const { cluster } = contextOf();
@@ -26,4 +27,15 @@ test('one node more changes what the others have six times on the way to 640', (
 
 test('the next API server goes when the nodes know that the one before is back', () => {
   expect([3, 160, 300].map((nodes) => returnSeconds(of(nodes)))).toEqual([0, 0, 8]);
+});
+
+test('an API server that is leaving is turned away from only where there is another', () => {
+  const checksOf = (change?: Differences['cluster']): string[] =>
+    contentsOf('w-1', { cluster: change })['/etc/slipway/api-endpoint/haproxy.cfg']!.match(/(?<=uri )\S+|L7OKC/g)!;
+  const allAlike = (cluster: Cluster): Cluster => ({
+    ...cluster,
+    hosts: cluster.hosts.map((host) => ({ ...host, roles: cluster.hosts[0]!.roles })),
+  });
+  expect(checksOf()).toEqual(['/readyz?exclude=shutdown']);
+  expect(checksOf(allAlike)).toEqual(['/readyz', 'L7OKC']);
 });
