@@ -12,7 +12,7 @@ const MOST = 30;
 const purposes = [
   ['the operator’s program: node, or ssh and what the script calls', /^(node|ssh|bash|curl|cat|cp|ln|mkdir|sed|tr)$/],
   ['sshd', /^sshd/],
-  ['unpacking', /^(zstd|gzip|tar)$/],
+  ['unpacking', /^(zstd|gzip|tar|dd)$/],
   ['checking digests; in the scripts, making keys', /^(openssl|sha256sum)$/],
   ['packages of the distribution', /^(apt|dpkg|deb-systemd|adduser|addgroup|perl|http$)/],
   ['containerd, and importing images', /^(containerd|ctr$|runc)/],

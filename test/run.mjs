@@ -3,7 +3,7 @@
 // has not ended after SLIPWAY_TEST_MINUTES of the whole run (unset: no limit).
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build, installDependencies, installPackages, requireNode, root, step, useGoModules } from './setup.mjs';
 import { areFollowed, labSuitesFor } from './suites.mjs';
@@ -28,6 +28,10 @@ const modestly = ['nice', '-n', '19'];
 /** With nothing but the time that even modest ones leave: chrt(1). */
 const idly = ['chrt', '--idle', '0'];
 
+/** Seconds for which this machine's processors have worked since its boot, all together. */
+const worked = () => cpus().reduce((sum, { times: { user, nice, sys, irq } }) => sum + user + nice + sys + irq, 0) / 1000;
+
+const workedBefore = worked();
 const counts = [];
 const suites = [];
 const failures = [];
@@ -46,7 +50,12 @@ try {
   if (error.hint) console.error(error.hint);
   counts.push({ passed: 0, failed: 1, skipped: 0 });
 }
-if (suites.length > 0) console.log(`${table(suites)}\nThe run took ${(performance.now() / 60_000).toFixed(1)} minutes.`);
+if (suites.length > 0) {
+  const [minutes, work] = [performance.now() / 60_000, (worked() - workedBefore) / 60].map((figure) => figure.toFixed(1));
+  console.log(
+    `${table(suites)}\nThe run took ${minutes} minutes, and ${work} minutes of work of the ${cpus().length} processors together.`,
+  );
+}
 for (const failure of failures) console.log(failure);
 const { line, exitCode } = verdict(counts);
 process.exitCode = exitCode;
