@@ -9,7 +9,7 @@ import { knownMembers } from '../view/members.ts';
 import { stateOf, type Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { rolledOut } from './rollout/index.ts';
-import { isLoaded, restarts, serves } from './rollout/turn.ts';
+import { isLoaded, isStopped, restarts, serves } from './rollout/turn.ts';
 import { promotedStep } from './steps/step-ids.ts';
 
 export const controlPlane: Phase<Context> = {
@@ -25,9 +25,9 @@ export const controlPlane: Phase<Context> = {
 /** It starts whenever its API server does, and not in between. */
 function stoppedFence(context: Context, installation: Installation): Desired[] {
   const { host } = installation;
-  const fence = stateOf(context, host).units[FENCE.unit];
-  if (!fence?.loaded || fence.starting || !['inactive', 'failed'].includes(fence.active)) return [];
-  if (!serves(context, host, API_SERVER) || restarts(context, installation)) return [];
+  if (!isStopped(context, host, FENCE.unit)) return [];
+  const fence = stateOf(context, host).units[FENCE.unit]!;
+  if (fence.starting || !serves(context, host, API_SERVER) || restarts(context, installation)) return [];
   return [
     {
       id: stepId(host.name, kubeApiserver.name, 'fence'),

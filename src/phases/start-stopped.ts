@@ -7,7 +7,7 @@ import { endedUnits } from './issue-certificates.ts';
 import { isRecordOf } from './steps/drift.ts';
 import { installOn } from './steps/install.ts';
 import { runsAgainStep } from './steps/step-ids.ts';
-import { untilRunning } from './rollout/turn.ts';
+import { isStopped, untilRunning } from './rollout/turn.ts';
 
 /** Other settings are a wish of the cluster file, and for apply; that something runs is none. */
 export const startStopped: Phase<Context> = {
@@ -20,17 +20,16 @@ export const startStopped: Phase<Context> = {
         if (start === undefined || start.action.running === false) return [];
         const { name } = start.action;
         const { recorded, units } = stateOf(context, host);
-        const { loaded = false, active = '' } = units[name] ?? {};
         // Without new certificates it would not come up: see revive.ts.
         if (endedUnits(context).get(host.name)?.includes(name)) return [];
         const wasStarted = recorded[start.id] !== undefined && !isRecordOf(recorded[start.id]!, start);
-        if (!loaded || !wasStarted || !['inactive', 'failed'].includes(active)) return [];
+        if (!wasStarted || !isStopped(context, host, name)) return [];
         const again = stepId(host.name, component.name, 'start-again');
         return [
           {
             id: again,
             host: host.name,
-            summary: `start ${name}, which is ${active}, with the settings that it has`,
+            summary: `start ${name}, which is ${units[name]!.active}, with the settings that it has`,
             drift: true,
             action: { kind: 'script', script: sh`systemctl reset-failed ${name} 2>/dev/null || :\nsystemctl start --no-block ${name}` },
           },

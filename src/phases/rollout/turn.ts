@@ -26,6 +26,9 @@ const stateOfUnit = (context: Context, host: Host, unit: string): UnitState | un
 
 export const isLoaded = (...of: Parameters<typeof stateOfUnit>): boolean => stateOfUnit(...of)?.loaded === true;
 
+export const isStopped = (...of: Parameters<typeof stateOfUnit>): boolean =>
+  isLoaded(...of) && ['inactive', 'failed'].includes(stateOfUnit(...of)!.active);
+
 export const serves = (...[context, host, unit]: Parameters<typeof stateOfUnit>): boolean =>
   ['active', 'reloading'].includes(stateOfUnit(context, host, unit)?.active ?? '') &&
   endedUnits(context).get(host.name)?.includes(unit) !== true;
