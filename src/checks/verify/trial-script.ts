@@ -81,7 +81,7 @@ export interface CallerOptions {
 export function callerScript({ namespace, own, port, pods, services, hostPort, outside, runtime, patience }: CallerOptions): string {
   const call = (words: string, address: string, more: Partial<{ port: number; until: number; path: 'who' | 'large' }> = {}): string => {
     const { port: to = 80, until = patience, path = 'who' } = more;
-    return `${sh`s_until ${words} 'HTTP 200 *' ${until} s_get ${address} ${to}`} "$s_${path}" 7`;
+    return `${sh`s_until ${words} 'HTTP 200 *' ${until} s_call ${address} ${to}`} "$s_${path}"`;
   };
   const toPods = Object.entries(pods).flatMap(([name, address]) => [
     call(`pod ${name}`, address, { port, until: POD_PATIENCE }),

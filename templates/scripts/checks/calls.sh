@@ -1,24 +1,29 @@
 # Functions for calls that are made side by side, each by `s_until WORDS PATTERN SECONDS COMMAND...`: it prints the words and the answer, as soon as that is as
 # the pattern has it. What was made a moment ago may not be known everywhere yet: so it asks again, for some seconds; where a name is not known, for
 # DNS_PATIENCE. Its first parameter is the resolv.conf of a pod. Behind http-get.sh, and s_lookup of dns-lookup.bash.
+#
+# `s_call ADDRESS PORT PATH` is such a command. A connection that was begun a moment before kube-proxy wrote the rules of a Service never learns of them: the
+# first is given up after a second, and is not the last.
 
 s_until() {
-  s_words=$1 s_good=$2 s_for=$3 s_start=$(date +%s); shift 3
+  s_words=$1 s_good=$2 s_for=$3 s_start=$(date +%s) s_within=1; shift 3
   while s_answer=$("$@" | tr '\n' ' '); do
     s_most=$s_for
     case $s_answer in $s_good) break ;; *NXDOMAIN*) [ "$s_for" -gt "$DNS_PATIENCE" ] || s_most=$DNS_PATIENCE ;; esac
-    [ "$(date +%s)" -lt $((s_start + s_most)) ] || break
+    [ "$s_within" = 1 ] || [ "$(date +%s)" -lt $((s_start + s_most)) ] || break
+    s_within=7
     sleep 0.2
   done
   printf '%s %.600s\n' "$s_words" "$s_answer"
 }
+s_call() { s_get "$@" "$s_within"; }
 # As the pod would: by what its resolv.conf says.
 s_by_name() {
   s_name=$1
   set -- $(awk '$1 == "nameserver" && !s { s = $2 } $1 == "search" { d = $2 } END { print s, d }' "$s_resolv_conf")
   s_found=$(s_lookup "$1" "$s_name.$2")
   case $s_found in
-    'DNS NOERROR '?*) s_get "${s_found##* }" 80 "$s_who" 7 ;;
+    'DNS NOERROR '?*) s_call "${s_found##* }" 80 "$s_who" ;;
     *) echo "lookup of $s_name.$2 at $1: ${s_found#DNS }" ;;
   esac
 }

@@ -164,6 +164,35 @@ describe('the caller of a node', () => {
     }
   });
 
+  test('calls again after a second where the first connection leads nowhere, also without patience', async () => {
+    let lost = 0;
+    const service = createServer((_, response) => {
+      if (lost++ >= 3) response.end('coredns_plugin_enabled{name="prometheus",zone="echo-0."} 1\n');
+    });
+    await new Promise<void>((listening) => service.listen(0, '127.0.0.1', listening));
+    try {
+      const script = callerScript({
+        namespace: 'slipway-verify-1',
+        own: { name: 'echo-0', address: '127.0.0.1' },
+        port: 80,
+        pods: {},
+        services: { echo: '127.0.0.1', self: '127.0.0.1', name: undefined },
+        runtime: directory,
+        patience: 0,
+      });
+      const found = await calls({ http: (service.address() as AddressInfo).port, dns: 9, script });
+      expect(found.map(({ kind, ok }) => `${kind} ${ok}`).toSorted()).toEqual([
+        'host true',
+        'host-service true',
+        'self true',
+        'service true',
+      ]);
+    } finally {
+      service.closeAllConnections();
+      service.close();
+    }
+  });
+
   test('finds the domains of the node in which every name leads somewhere', async () => {
     const resolver = createSocket('udp4', (query, { port }) => {
       const wild = query.includes('\x04corp\x04test\0');
