@@ -3,7 +3,7 @@ import { bug } from '../base/errors.ts';
 import { sh, type Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { receive, type Delivery } from './actions/artefact.ts';
-import { functionsFor, shellFor } from './actions/index.ts';
+import { claimsOf, functionsFor, shellFor } from './actions/index.ts';
 import { piecesOf } from './archives.ts';
 import { wantedDigest } from './plan.ts';
 import { obtaining } from './relay.ts';
@@ -64,6 +64,15 @@ function opening(change: readonly Step[], index: number): string {
   ].join('\n');
 }
 
+/** Before the first of some steps in a row that only make paths: each would wait for the disk by itself. */
+function claiming(steps: readonly Step[], index: number): Shell {
+  const claimsAt = (at: number): readonly string[] | undefined => steps[at] && claimsOf(steps[at].action);
+  if (claimsAt(index - 1) !== undefined) return '';
+  const paths: string[] = [];
+  for (let at = index; claimsAt(at) !== undefined; at++) paths.push(...claimsAt(at)!);
+  return paths.length < 2 ? '' : sh`claim ${paths}\n`;
+}
+
 /** Steps of all lanes but delivery: run in order, stop at the first failure. */
 export async function stepsBatch(steps: readonly Step[], options: BatchOptions): Promise<Batch> {
   const stdin: Buffer[] = [];
@@ -77,7 +86,7 @@ export async function stepsBatch(steps: readonly Step[], options: BatchOptions):
       text += opening(all, index);
     }
     const shell = (change === undefined ? '' : keep(step)) + shellFor(step.action, bytes);
-    text += `\ns_begin ${index} ${sh`${step.id}`}\n( set -e\n${shell}\n)${bytes.length === 0 ? ' </dev/null' : ''}\ns_end ${index} $? ${sh`${step.id} ${wantedDigest(step)}`}\n`;
+    text += `\ns_begin ${index} ${sh`${step.id}`}\n${claiming(steps, index)}( set -e\n${shell}\n)${bytes.length === 0 ? ' </dev/null' : ''}\ns_end ${index} $? ${sh`${step.id} ${wantedDigest(step)}`}\n`;
     if (change !== undefined && steps[index + 1]?.change !== change) text += 's_close\n';
   }
   const input = Buffer.concat(stdin);

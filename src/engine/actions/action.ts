@@ -6,6 +6,8 @@ import type { HostState } from '../state.ts';
 export interface Kind<A extends Action> {
   /** Why the host is not as desired; undefined when it is. Pure. */
   reason(action: A, state: HostState): string | undefined;
+  /** Of an action that takes a moment and does no more than make paths: those that may count as ours before it has its turn. */
+  claims?(action: A): readonly string[];
   /** The functions that its shell text calls. */
   functions?: () => Shell;
   /**

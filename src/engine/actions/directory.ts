@@ -11,12 +11,16 @@ export const directory: Kind<DirectoryAction> = {
     if (found.owner !== owner) return `owner ${found.owner}, should be ${owner}`;
     return undefined;
   },
-  // A delivery may make /opt/slipway in the middle of this: then it is no file that could be removed, and that is all right.
-  // A link that leads nowhere is not replaced where others keep their data: what it led to may only not be mounted.
-  shell: ({ path, mode, owner, shared }) =>
-    (shared
-      ? sh`own ${path}; [ -d ${path} ] || { [ -L ${path} ] || rm -f ${path} || [ -d ${path} ]; mkdir -p ${path}; }`
-      : sh`own ${path}; { [ -d ${path} ] && [ ! -L ${path} ]; } || { rm -f ${path} || [ -d ${path} ]; mkdir -p ${path}; }`) +
+  claims: ({ path }) => [path],
+  shell({ path, mode, owner, shared }) {
+    // A delivery may make /opt/slipway in the middle of this: then it is no file that could be removed, and that is all right.
+    const removed = sh`rm -f ${path} || [ -d ${path} ]`;
+    // A link that leads nowhere is not replaced where others keep their data: what it led to may only not be mounted.
+    const made = shared
+      ? sh`[ -d ${path} ] || { [ ! -e ${path} ] || [ -L ${path} ] || ` + removed
+      : sh`{ [ -d ${path} ] && [ ! -L ${path} ]; } || { { [ ! -e ${path} ] && [ ! -L ${path} ]; } || ` + removed;
+    const unlessOwned = owner === 'root:root' ? sh`{ [ -O ${path} ] && [ -G ${path} ]; } || ` : '';
     // With fewer than five digits chmod leaves a directory the setgid bit that it has inherited.
-    sh`; chown ${owner} ${path}; chmod ${`0${mode}`} ${path}`,
+    return sh`own ${path}; ` + made + sh`; mkdir -p ${path}; }; ` + unlessOwned + sh`chown ${owner} ${path}; chmod ${`0${mode}`} ${path}`;
+  },
 };

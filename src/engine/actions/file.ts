@@ -48,6 +48,8 @@ export const file: Kind<FileAction> = {
     if (found.owner !== owner) return `owner ${found.owner}, should be ${owner}`;
     return undefined;
   },
+  // Reset stops the units that are ours: not before it is noted how they were.
+  claims: ({ path }) => (isUnitFile(path) ? [] : [path]),
   shell({ path, mode, owner, content }, [bytes]) {
     const temporary = temporaryOf(path);
     const chmod = mode === '0600' ? '' : sh`chmod ${mode} ${temporary}; `;

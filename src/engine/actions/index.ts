@@ -43,6 +43,8 @@ export function functionsFor(actions: readonly Action[]): Shell[] {
   return [...new Set(actions.flatMap(({ kind }) => kinds[kind].functions ?? []))].map((functions) => functions());
 }
 
+export const claimsOf = (action: Action): readonly string[] | undefined => (kinds[action.kind] as Kind<Action>).claims?.(action);
+
 export function shellFor(action: Action, bytes: readonly Buffer[]): Shell {
   return (kinds[action.kind] as Kind<Action>).shell(action, bytes);
 }

@@ -13,6 +13,7 @@ export const link: Kind<LinkAction> = {
     if (state.files[path]) return 'is a file, should be a link';
     return state.directories[path] ? 'is a directory, should be a link' : 'missing';
   },
+  claims: ({ path }) => [path],
   shell: ({ path, target, once }) =>
     (once ? sh`[ ! -e ${path} ] && [ ! -L ${path} ] || exit 0; ` : '') +
     sh`own ${path}; vacate ${path}; ln -sfn ${target} ${temporaryOf(path)}; mv -fT ${temporaryOf(path)} ${path}`,

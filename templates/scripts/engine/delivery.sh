@@ -35,7 +35,8 @@ s_receive() {
 }
 s_unpack() {
   cd "$s_incoming" || exit
-  [ "$s_checked" = "$7" ] || [ "$({ nice openssl dgst -sha256 -r .archive 2>/dev/null || nice sha256sum .archive; } | cut -c 1-64)" = "$7" ] || {
+  [ "$s_checked" = "$7" ] || s_checked=$(nice openssl dgst -sha256 -r .archive 2>/dev/null || nice sha256sum .archive)
+  [ "${s_checked%% *}" = "$7" ] || {
     echo "$4: the bytes that arrived are not the ones that were sent"
     exit 1
   }
@@ -45,8 +46,7 @@ s_unpack() {
   "s_$9" .archive | TAR_OPTIONS=-b512 nice tar -xf - -C new --no-same-owner
   # Not after the rename: from then on it counts as delivered, and no later run may have anything to do here.
   rm .archive
-  { echo digest "$8"; find new -type f -printf '%s %T@ %P\n'; } >.manifest.new
-  mv .manifest.new new/.manifest
+  { echo digest "$8"; find new -type f ! -name .manifest -printf '%s %T@ %P\n'; } >new/.manifest
   chmod 0755 new
   # Otherwise a loss of power leaves the name, and a part of the bytes.
   find new ! -type l -exec $s_sync {} +

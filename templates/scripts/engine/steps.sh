@@ -2,6 +2,7 @@
 # run has taken the host over. What a step prints is passed on; what follows @TOKEN in a line reports.
 #
 #   own PATH          keeps what was there before we first wrote, but where all is ours: a delivery may have made the directory a moment ago
+#   claim PATH...     owns at once those of them that are not there, with one flush for all; where it fails, `own` will say why
 #   vacate PATH       makes room where an empty directory has taken the place of something of ours
 #   note LIST ENTRY   keeps a fact of before for reset
 #
@@ -15,14 +16,22 @@ exec 2>&1
 umask 022
 s_report() { printf '@%s %s %s\n' "$TOKEN" "$1" "$2"; }
 exec 8>>"$RUN/steps"
-flock -sn 8 && [ "$(cat "$RUN/token" 2>/dev/null)" = "$ID" ] || { s_report displaced 0; exit 0; }
+flock -sn 8 && read -r s_x 2>/dev/null <"$RUN/token" && [ "$s_x" = "$ID" ] || { s_report displaced 0; exit 0; }
 read -r s_x s_x s_x s_x s_group s_x </proc/$$/stat
-printf '%s %s %s\n' "$s_group" "$WAIT" "$(cut -d ' ' -f 22 /proc/"$s_group"/stat)" >"$RUN/running/$$"
+# Its 22nd word is when the group's leader was started: proc_pid_stat(5).
+s_announce() { printf '%s %s %s\n' "$s_group" "$WAIT" "${22-}" >"$RUN/running/$$"; }
+read -r s_stat </proc/"$s_group"/stat
+s_announce $s_stat
 # That of uutils flushes every file system, whatever file it is given (uutils/coreutils issue 14591); Ubuntu has GNU's beside it.
 s_sync=sync
 ! command -v gnusync >/dev/null || { s_sync=gnusync; sync() { gnusync "$@"; }; }
 trap 'sync "$RECORD" 2>/dev/null; rm -f "$RUN/running/$$"' EXIT
-s_append() { printf '%s\n' "$2" >>"$1" || return; sync "$1"; }
+# A disk that fills up may take a part of a line. Reset would remove what that names: /usr/local, of /usr/local/bin/kubectl.
+s_append() {
+  if printf '%s\n' "$2" >>"$1"; then sync "$1"; return; fi
+  [ -z "$(tail -c 1 "$1")" ] || truncate -s "-$(tail -n 1 "$1" | wc -c)" "$1"
+  return 1
+}
 s_duplicate() { cp -a "$1" "$2" && find "$2" -maxdepth 0 -type f -exec $s_sync {} +; }
 s_owned="|$(tr '\n' '|' <"$VAR/owned" 2>/dev/null)"
 own() {
@@ -33,6 +42,15 @@ own() {
     if [ -z "$(ls -A "$1")" ]; then s_append "$VAR/before/empty" "$1"; else s_append "$VAR/before/entries" "$(find "$1/" -maxdepth 1)"; fi
   elif [ -e "$1" ] || [ -L "$1" ]; then s_b="$VAR/before/files$1"; mkdir -p "${s_b%/*}"; rm -rf "$s_b"; s_duplicate "$1" "$s_b"; fi
   s_append "$VAR/owned" "$1"
+}
+claim() {
+  s_lines='' s_claimed=''
+  for s_p; do
+    case "$s_owned" in *"|$s_p|"*) continue ;; esac
+    [ -e "$s_p" ] || [ -L "$s_p" ] || s_claimed="$s_claimed$s_p|" s_lines="${s_lines:+$s_lines
+}$s_p"
+  done
+  [ -z "$s_lines" ] || ! s_append "$VAR/owned" "$s_lines" 2>/dev/null || s_owned=$s_owned$s_claimed
 }
 vacate() {
   [ -d "$1" ] && [ ! -L "$1" ] || return 0

@@ -16,7 +16,7 @@ s_unit() {
   # Where systemd looks before it reads ours. A link to nowhere is a mask, and what was masked before us is noted (see note).
   for s_f in "/etc/systemd/system/$s_name" "/run/systemd/system/$s_name"; do
     if [ "$s_f" = "$s_file" ]; then continue; fi
-    if [ "$(readlink "$s_f")" = /dev/null ]; then rm -f "$s_f"; elif [ -f "$s_f" ]; then own "$s_f"; rm -f "$s_f"; fi
+    if [ -L "$s_f" ] && [ "$(readlink "$s_f")" = /dev/null ]; then rm -f "$s_f"; elif [ -f "$s_f" ]; then own "$s_f"; rm -f "$s_f"; fi
   done
   s_load='' s_reload='' s_path='' s_active='' s_pid=''
   while IFS='=' read -r s_key s_value; do
@@ -36,7 +36,7 @@ END
 }
 s_restart() {
   s_name=$1 s_digest=$2; shift 2
-  case $(readlink /proc/"$s_pid"/exe) in *' (deleted)') s_pid=replaced ;; esac
+  [ "$s_pid" = 0 ] || case $(readlink /proc/"$s_pid"/exe) in *' (deleted)') s_pid=replaced ;; esac
   case $s_active in active | reloading) ! grep -qsF "$s_digest" /proc/"$s_pid"/environ || return 0 ;; esac
   [ "$s_active" = inactive ] || systemctl reset-failed "$s_name" 2>/dev/null || :
   s_with=

@@ -130,6 +130,30 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
     ]);
   });
 
+  test('flushes once for new paths in a row, before the first is made; not for what is there, units, or what comes after other work', async () => {
+    mkdirSync(join(root, 'etc/systemd/system'), { recursive: true });
+    writeFileSync(join(root, 'etc/theirs'), 'theirs');
+    const fake = `#!/bin/sh\n[ "$1" != ${root}/var/owned ] || echo $(cat "$1") / $(ls ${root}/etc) >>${root}/flushed`;
+    writeFileSync(join(root, 'bin/sync'), fake, { mode: 0o755 });
+    const row = ['a', 'theirs', 'systemd/system/x.service', 'b'].map((name) => file(`etc/${name}`, 'ours'));
+    await run([...row, { kind: 'script', script: 'false' }, file('etc/c', 'ours'), file('etc/d', 'ours')], { shell });
+    expect(readFileSync(join(root, 'flushed'), 'utf8').replaceAll(`${root}/etc/`, '').trim().split('\n')).toEqual([
+      'a b / systemd theirs',
+      'a b theirs / a systemd theirs',
+      'a b theirs systemd/system/x.service / a systemd theirs',
+    ]);
+    expect(readFileSync(join(root, 'var/before/files', root, 'etc/theirs'), 'utf8')).toBe('theirs');
+  });
+
+  test('leaves no part of a path for reset to remove, when the disk takes only that', async () => {
+    const full = `${'/'.repeat(1024 - `${root}/etc`.length - 1)}\n`;
+    writeFileSync(join(root, 'var/owned'), full);
+    // Its blocks are of 1024 bytes in bash, and of 512 in dash.
+    const script = `trap '' XFSZ; ulimit -f ${shell === 'bash' ? 1 : 2}; own ${root}/etc/new`;
+    expect(outcomes((await run([{ kind: 'script', script }], { shell })).reports)).toEqual(['started 0', 'failed 0']);
+    expect(readFileSync(join(root, 'var/owned'), 'utf8')).toBe(full);
+  });
+
   describe('with bytes that only the host has', () => {
     const key = (): Action => ({ ...file('etc/key', ''), content: { ref: 'key:h/k', sha256: sha256Of('secret') } }) as Action;
 
