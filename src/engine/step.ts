@@ -190,7 +190,7 @@ export interface Desired {
   effect?: string;
 }
 
-export type Lane = 'main' | 'delivery' | 'packages' | 'images' | 'api' | 'reloads' | 'rollout';
+export type Lane = 'main' | 'delivery' | 'packages' | 'images' | 'api' | 'controllers' | 'reloads' | 'rollout';
 
 /** A desired thing that is not so yet. */
 export interface Step extends Omit<Desired, 'after' | 'found'> {

@@ -6,6 +6,7 @@ import type { Architecture, Artefact, LockedArtefact } from '../artifacts/types.
 import { bug } from '../base/errors.ts';
 import type { Declaration, PackageUse } from '../components/component.ts';
 import { crictl } from '../components/crictl.ts';
+import { kubelet } from '../components/kubelet.ts';
 import { controlPlanes, isNode, isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
@@ -97,12 +98,18 @@ function firstBytes(context: Context, host: Host): StepId[] {
   return planes.map((plane) => deliveryStep(plane, 'kube-apiserver'));
 }
 
+const PAUSE = 'image-pause';
+
 /** In the order in which the host can use them. */
 export function artefactNames(context: Context, host: Host): string[] {
   const binaries = declarations(context, host).flatMap(({ declaration }) => declaration.artefacts ?? []);
-  const all = [...binaries, ...(isNode(host) ? nodeImages(context.cluster) : [])];
-  // A node runs without what people look into it with.
-  return [...all.filter((name) => name !== crictl.name), ...all.filter((name) => name === crictl.name)];
+  if (!isNode(host)) return binaries;
+  // Pods may come as soon as the kubelet runs, and each begins with this image. A node runs without what people look into it with.
+  return [
+    ...binaries.flatMap((name) => (name === kubelet.name ? [name, PAUSE] : name === crictl.name ? [] : [name])),
+    ...nodeImages(context.cluster).filter((name) => name !== PAUSE),
+    ...binaries.filter((name) => name === crictl.name),
+  ];
 }
 
 export function packageSteps(host: Host, declaration: Declaration): StepId[] {

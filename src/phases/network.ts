@@ -1,4 +1,3 @@
-import { sh } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { etcdStore, flanneld } from '../components/flanneld.ts';
 import { kubeControllerManager } from '../components/kube-controller-manager.ts';
@@ -14,7 +13,7 @@ import { install, type Installation } from './steps/install.ts';
 import { observerOf } from './nodes.ts';
 import { rolledOut } from './rollout/index.ts';
 import { isLoaded, RESTARTS, untilRunning } from './rollout/turn.ts';
-import { flannelStoreStep, kubeletUpStep, unitStep } from './steps/step-ids.ts';
+import { apiStep, flannelStoreStep, kubeletUpStep, unitStep } from './steps/step-ids.ts';
 
 export const network: Phase<Context> = {
   id: 'network',
@@ -25,20 +24,27 @@ export const network: Phase<Context> = {
     const added = plannedHosts(context).filter(
       (host) => isNode(host) && ![KUBELET, FLANNELD].some((unit) => isLoaded(context, host, unit)),
     );
-    const isFirstStart = ({ host, action }: Desired): boolean => action.kind === 'unit' && added.some(({ name }) => name === host);
-    return [
-      ...steps.filter((step) => !isFirstStart(step)),
-      ...added.map((host) => kubeletIsUp(context, host)),
-      ...onceNodesGetSubnets(context, steps.filter(isFirstStart)),
-    ].flatMap((step) => (isFirstProxy(context, step) ? [noteSysctls(step), step] : [step]));
+    const names = new Set(added.map(({ name }) => name));
+    const firstStarts = (unit: string): Desired[] => steps.filter((step) => starts(step, unit) && names.has(step.host));
+    const late = [...firstStarts(PROXY), ...onceNodesGetSubnets(context, firstStarts(FLANNELD))];
+    const lateIds = new Set(late.map(({ id }) => id));
+    return [...steps.filter(({ id }) => !lateIds.has(id)), ...added.map((host) => kubeletIsUp(context, host)), ...late].flatMap((step) =>
+      isFirstProxy(context, step) ? [noteSysctls(step), step] : [step],
+    );
   },
 };
 
 const KUBELET = 'kubelet.service';
 const FLANNELD = 'flanneld.service';
+const PROXY = 'kube-proxy.service';
 const CONTROLLER_MANAGER = 'kube-controller-manager.service';
 
-/** flanneld looks for its node when it starts, and then every three seconds; a kubelet that is up registers it at once. */
+const starts = ({ action }: Desired, unit: string): boolean => action.kind === 'unit' && action.name === unit;
+
+/**
+ * A kubelet that is up registers its node at once, and kube-proxy looks for that when it starts. In a cluster that runs, flanneld starts beside the kubelet: it
+ * looks after a pause of a second (flannel 0.28, NewSubnetManager in pkg/subnet/kube/kube.go), and then every three.
+ */
 const kubeletIsUp = (context: Context, host: Host): Desired => ({
   id: kubeletUpStep(host),
   host: host.name,
@@ -49,8 +55,8 @@ const kubeletIsUp = (context: Context, host: Host): Desired => ({
 });
 
 /** A unit is enabled with its first start. That systemd has loaded it says less: a run may have been interrupted when it had written the file. */
-const isFirstProxy = ({ states }: Context, { host, action }: Desired): boolean =>
-  action.kind === 'unit' && action.name === `${kubeProxy.name}.service` && states[host]?.units[action.name]?.enabled !== true;
+const isFirstProxy = ({ states }: Context, step: Desired): boolean =>
+  starts(step, PROXY) && states[step.host]?.units[PROXY]?.enabled !== true;
 
 /** For reset. They come with modules, of which the kubelet's own rules have loaded that for connections by now. */
 const noteSysctls = (start: Desired): Desired => ({
@@ -65,31 +71,30 @@ const noteSysctls = (start: Desired): Desired => ({
 
 /**
  * flanneld ends where its node has no subnet. The first controller manager of a cluster gives them out, seconds after the first kubelets are up; from then on
- * nodes have theirs before flanneld looks. Of the first starts of a node its own takes longest: it goes first, unless it has to wait.
+ * nodes have theirs before flanneld looks. Its controllers begin together, and one of them publishes the authority in each namespace: that is waited for, and no
+ * node, which may be the slowest or never come. Gives that wait and these starts behind it; nothing where there is nothing to wait for.
  */
 function onceNodesGetSubnets(context: Context, first: readonly Desired[]): Desired[] {
   const observer = observerOf(context);
   const hasOne = controlPlanes(context.cluster).some((host) => isLoaded(context, host, CONTROLLER_MANAGER));
-  if (leasesInEtcd(context.cluster) || observer === undefined || hasOne) return [...first];
-  const starts = first.filter(startsFlanneld);
+  if (leasesInEtcd(context.cluster) || observer === undefined || hasOne) return [];
   const given: Desired = {
     id: stepId(observer.name, kubeControllerManager.name, 'subnets'),
     host: observer.name,
     summary: 'wait until nodes get their subnets',
     action: {
       kind: 'wait',
-      condition: KUBECTL + sh` wait node ${observer.name} ${'--for=jsonpath={.spec.podCIDR}'} --timeout=10s`,
+      condition: `${KUBECTL} -n kube-system wait configmap kube-root-ca.crt --for=create --timeout=10s`,
       timeoutSeconds: context.cluster.rollout.timeoutSeconds,
-      units: [KUBELET, CONTROLLER_MANAGER],
+      units: [CONTROLLER_MANAGER],
       restarts: RESTARTS,
     },
-    after: [unitStep(observer, kubelet), unitStep(observer, kubeControllerManager)],
-    onlyIfAny: starts.map(({ id }) => id),
+    lane: 'controllers',
+    after: [apiStep(observer), unitStep(observer, kubeControllerManager)],
+    onlyIfAny: first.map(({ id }) => id),
   };
-  return [...first.filter((step) => !startsFlanneld(step)), given, ...starts.map((step) => waiting(step, { after: [given.id] }))];
+  return [given, ...first.map((step) => waiting(step, { after: [given.id] }))];
 }
-
-const startsFlanneld = ({ action }: Desired): boolean => action.kind === 'unit' && action.name === FLANNELD;
 
 /** Nobody gets a key to etcd before etcd asks its clients who they are. */
 function onceStoreIsMade(context: Context): (installation: Installation) => Installation {

@@ -152,7 +152,7 @@ const step = z
     summary: z.string().describe('What is done, as a person reads it.'),
     reason: z.string().describe('Why: what differs on the host from what the cluster file says.'),
     lane: z
-      .enum(['main', 'delivery', 'packages', 'images', 'api', 'reloads', 'rollout'])
+      .enum(['main', 'delivery', 'packages', 'images', 'api', 'controllers', 'reloads', 'rollout'])
       .describe(
         'Steps of one host and lane run in the order of the plan; lanes run side by side, and so do steps that concern different hosts.',
       ),

@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { components } from '../../../src/components/index.ts';
+import { waitsFor } from '../../../src/engine/order.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { COMPONENT_NAMES } from '../../../src/config/component-names.ts';
 import type { HostState } from '../../../src/engine/state.ts';
@@ -55,6 +56,29 @@ describe('the plan of apply', () => {
     const { 'w-1': _, ...others } = states;
     expect(named(planOf({ context: { ...context, states: others }, states: others }))).toContain('w-1/flanneld/unit');
     expect(waits({ context: { ...context, states: others }, states: others })).toEqual([]);
+  });
+
+  test('waits for subnets beside all that nodes do, so that none holds the others up', () => {
+    const { steps } = makePlan(apply, contextOf(), {});
+    const waits = waitsFor(steps);
+    const before = new Set([steps.find(({ id }) => id.endsWith('/subnets'))!.id]);
+    for (const id of before) for (const earlier of waits.get(id)!) before.add(earlier);
+    expect([...before].filter((id) => /^(w-|cp-1\/(kubelet|containerd)\/)/.test(id))).toEqual([]);
+  });
+
+  test('in a cluster that runs, starts flanneld beside a new kubelet, and kube-proxy when that is up', () => {
+    const { context, states } = installed(contextOf());
+    const { 'w-1': _, ...others } = states;
+    const order = ['kubelet/unit', 'flanneld/unit', 'kubelet/up', 'kube-proxy/unit'].map((step) => `w-1/${step}`);
+    const ids = planOf({ context: { ...context, states: others }, states: others }).map(({ id }) => id);
+    expect(ids.filter((id) => order.includes(id))).toEqual(order);
+  });
+
+  test('sends a node what it needs in the order of need', () => {
+    const { steps } = makePlan(apply, contextOf(), {});
+    expect(steps.flatMap(({ host, action }) => (host === 'w-1' && action.kind === 'artefact' ? [action.name] : [])).join(' ')).toBe(
+      'containerd runc cni-plugins kubelet image-pause flanneld kube-proxy image-coredns crictl',
+    );
   });
 
   test('starts flanneld before kube-proxy, unless it has to wait for a subnet', () => {
