@@ -1,3 +1,6 @@
+import { packageText, templateNames } from '../dist/src/base/package-root.js';
+import { precompile } from '../dist/src/phases/context/templates.js';
+
 /** What ssh2 has a compiler make at its installation stays in its package. It does without where that is not found. */
 const compiledParts = {
   name: 'compiled parts',
@@ -13,11 +16,22 @@ const noSourceMaps = {
   setup: ({ onLoad }) => onLoad({ filter: /node_modules\/source-map\// }, () => ({ contents: 'module.exports = {};' })),
 };
 
+const precompiledTemplates = {
+  name: 'precompiled templates',
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /src\/phases\/context\/precompiled\.ts$/ }, () => {
+      const texts = templateNames().map((name) => packageText(`templates/${name}`));
+      return {
+        contents: `export const precompiled = new Map([${texts.map((text) => `[${JSON.stringify(text)}, ${precompile(text)}]`)}]);`,
+      };
+    }),
+};
+
 /** Options of esbuild that the package and the executable have in common. */
 export const bundling = {
   bundle: true,
   platform: 'node',
   alias: { '@peculiar/x509': '@peculiar/x509/build/x509.es.js' },
-  plugins: [compiledParts, noSourceMaps],
+  plugins: [compiledParts, noSourceMaps, precompiledTemplates],
   logLevel: 'warning',
 };

@@ -2,6 +2,7 @@ import Handlebars from 'handlebars';
 import { bug } from '../../base/errors.ts';
 import { onceForEqual, oncePerText } from '../../base/once.ts';
 import type { Flag } from '../../components/component.ts';
+import { precompiled } from './precompiled.ts';
 
 export type Render = (template: string, data: Readonly<Record<string, unknown>>) => string;
 
@@ -12,15 +13,25 @@ export type Render = (template: string, data: Readonly<Record<string, unknown>>)
 export function createRenderer(texts: Readonly<Record<string, string>>): Render {
   const handlebars = Handlebars.create();
   handlebars.registerHelper(helpers);
-  // Otherwise every name in a template is first looked for among the helpers.
-  const knownHelpers = Object.fromEntries(Object.keys(helpers).map((name) => [name, true]));
   const compiled = oncePerText((template) => {
     const text = texts[template];
     if (text === undefined) throw bug(`there is no template ${template}`);
-    return onceForEqual(handlebars.compile(text, { noEscape: true, strict: true, knownHelpers, knownHelpersOnly: true }));
+    const known = precompiled.get(text);
+    return onceForEqual(known === undefined ? handlebars.compile(text, options()) : handlebars.template(known));
   });
   return (template, data) => compiled(template)(data);
 }
+
+/** The JavaScript of what `precompiled` may have for this text. */
+export const precompile = (text: string): string => Handlebars.precompile(text, options()) as string;
+
+const options = (): CompileOptions => ({
+  noEscape: true,
+  strict: true,
+  // Otherwise every name in a template is first looked for among the helpers.
+  knownHelpers: Object.fromEntries(Object.keys(helpers).map((name) => [name, true])),
+  knownHelpersOnly: true,
+});
 
 const helpers = {
   // JSON is a subset of YAML, so one spelling is right for both.
