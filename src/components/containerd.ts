@@ -36,7 +36,7 @@ export const ALL_TASKS = [usual, beside].map(({ state }) => tasksIn(state));
 export const ALL_SOCKETS = [usual.socket, beside.socket];
 
 /** ctr of this host, as shell text, for the namespace of Kubernetes and whichever of the places is taken. */
-export const CTR = `${BIN}/ctr --address=$(ls ${quote(beside.socket)} 2>/dev/null || echo ${quote(usual.socket)}) -n k8s.io`;
+export const CTR = `${BIN}/ctr --address=$([ -e ${quote(beside.socket)} ] && echo ${quote(beside.socket)} || echo ${quote(usual.socket)}) -n k8s.io`;
 
 /** Prints the files of registries that begin as ours do (hosts.toml.hbs). */
 export const MIRRORS_PROBE = {

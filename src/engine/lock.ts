@@ -35,7 +35,7 @@ export interface Waiting {
 }
 
 /** Shell text that prints the stamp which `takeLock` compares. */
-export const stampScript = `cat ${VAR}/journal.ndjson 2>/dev/null | cksum`;
+export const stampScript = `cksum 2>/dev/null <${VAR}/journal.ndjson || cksum </dev/null`;
 
 /** Prints who holds the lock, unless he is probably gone. */
 export const HOLDER_PROBE = {

@@ -87,12 +87,11 @@ const probing = (name: string, text: Shell, lines: Shell): Shell =>
 
 /**
  * Shell text that prints a host's state as sections of lines, after what `before` prints. It does not exit, read standard input or change anything.
- * Each question prints its own lines when it has them all, so that none is held up by who prints before it, and then, from a pipe, those of the next.
+ * Its parts run side by side: each prints its own lines, and then, from a pipe, those of the next. A question prints none before it has them all, so that it
+ * is not held up by who prints before it.
  */
 export function inspectScript(request: InspectRequest, before: Shell = ''): string {
-  const questions = Object.entries(request.questions).map(
-    ([name, text], i, { length }) => `{ ${probing(name, text, KEEP_LINES)}\n${i === length - 1 ? ':' : 'cat'}; } |`,
-  );
+  const questions = Object.entries(request.questions).map(([name, text]) => probing(name, text, KEEP_LINES));
   const probes = Object.entries(request.probes).map(([name, text]) => probing(name, text, FEW_LINES));
   const state = scriptOf('engine/state', {
     ROOTS: request.roots,
@@ -104,14 +103,10 @@ export function inspectScript(request: InspectRequest, before: Shell = ''): stri
     OPT,
     RECORD,
   });
-  return `${questions.toReversed().join('\n')}
-{ (
-${before}
-${state}
-${probes.join('\n')}) </dev/null
-${questions.length === 0 ? ':' : 'cat'}; }
-echo '@end'
-`;
+  const looks = [before, `${state}\n${probes.join('\n')}`].filter((text) => text !== '').map((text) => `(\n${text}\n) </dev/null`);
+  const [last, ...earlier] = [...looks, ...questions].toReversed();
+  const pipeline: Shell = [`{ ${last}\n}`, ...earlier.map((text) => `{ ${text}\ncat; }`)].join(' |\n');
+  return `${pipeline}\necho '@end'\n`;
 }
 
 /** The inverse of inspectScript: takes the lines it printed, and the commands that the facts found. */

@@ -1,4 +1,5 @@
-import { isIP } from 'node:net';
+import { isIPv4 } from 'node:net';
+import ipaddr from 'ipaddr.js';
 import { SlipwayError } from '../base/errors.ts';
 
 /** What a host says is data, and some of it is written to other hosts and to terminals: these are the forms that such values may have. */
@@ -19,13 +20,14 @@ export function wholeNumber(text: string | undefined): number {
 export function address(text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
   const [, plain] = /^([\da-fA-F:.]+)(?:%[\w.-]{1,15})?$/.exec(text) ?? [];
-  return plain !== undefined && isIP(plain) !== 0 ? text : undefined;
+  // Node's own pattern for IPv6 takes longer to compile than all facts to read.
+  return plain !== undefined && (isIPv4(plain) || ipaddr.IPv6.isValid(plain)) ? text : undefined;
 }
 
 /** `default`, or an IPv4 network with its prefix. */
 export function isDestination(text: string): boolean {
   const [, network, prefix] = /^([\d.]+)\/(\d{1,2})$/.exec(text) ?? [];
-  return text === 'default' || (network !== undefined && isIP(network) === 4 && Number(prefix) <= 32);
+  return text === 'default' || (network !== undefined && isIPv4(network) && Number(prefix) <= 32);
 }
 
 /** Of what the kernel allows (dev_valid_name) the names that systems and people give. */

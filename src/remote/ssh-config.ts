@@ -61,7 +61,7 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
       hint: 'Write an IP address or a DNS name.',
     });
   }
-  const config = await settingsOf(fields, options);
+  const [config, usual] = await Promise.all([settingsOf(fields, options), builtInSettings(fields)]);
   const one = (key: string): string | undefined => config.get(key)?.[0];
   const address = one('hostname') ?? fields.address;
   const local = localUser();
@@ -88,7 +88,7 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
     });
   }
   const withKeys = wantsKeys(one);
-  const configured = withKeys ? configuredKeys(config, await builtInSettings(fields), path) : [];
+  const configured = withKeys ? configuredKeys(config, usual, path) : [];
   const agentSocket = agentOf(one('identityagent'));
   const known = [
     ...(one('userknownhostsfile')?.split(' ') ?? defaultKnownHosts()),
@@ -97,7 +97,7 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
   const certificates = (config.get('certificatefile') ?? []).map(path);
   const hostKeyAlias = one('hostkeyalias');
   const revoked = one('revokedhostkeys');
-  const algorithms = await algorithmsOf(fields, one);
+  const algorithms = algorithmsOf(fields, one, usual);
   return {
     name: fields.name ?? fields.address,
     address,
@@ -141,8 +141,7 @@ function configuredKeys(config: Settings, defaults: Settings, path: (text: strin
   return files.join('\n') === usual.join('\n') || files.every(isAbsent) ? [] : files;
 }
 
-async function algorithmsOf(fields: TargetFields, setting: (key: string) => string | undefined): Promise<Partial<Algorithms>> {
-  const usual = await builtInSettings(fields);
+function algorithmsOf(fields: TargetFields, setting: (key: string) => string | undefined, usual: Settings): Partial<Algorithms> {
   const lists = configuredAlgorithms(setting, (key) => usual.get(key)?.[0]);
   const useless = lists.find(({ names }) => names.length === 0);
   if (useless !== undefined) {

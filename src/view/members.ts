@@ -3,7 +3,7 @@ import { SlipwayError } from '../base/errors.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { list } from '../base/words.ts';
 import { DATA, ETCDCTL, HAS_SERVED, LOCAL_ETCDCTL } from '../components/etcd.ts';
-import { controlPlanes, nodeAddress, servers } from '../components/topology.ts';
+import { BIN, controlPlanes, nodeAddress, servers } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { readAnswer } from './answer.ts';
 import type { Observed } from './observed.ts';
@@ -27,7 +27,7 @@ export const SENT = `${DATA}/restore.db`;
 /** As its API server sees them on a control plane, and as it does itself on a host that has etcd alone. */
 const PRINT_MEMBERS = `s_list() { timeout 8 "$@" --dial-timeout=2s --command-timeout=5s member list -w simple 2>/dev/null | sed 's/^/member, /'; }
 if [ -s /etc/kubernetes/pki/apiserver-etcd-client.key ]; then s_list ${ETCDCTL}
-elif systemctl is-active --quiet etcd.service; then s_list ${LOCAL_ETCDCTL}; fi`;
+elif [ -e ${BIN}/etcdctl ] && systemctl is-active --quiet etcd.service; then s_list ${LOCAL_ETCDCTL}; fi`;
 
 /**
  * Prints `data` on a host that has etcd's data, `gone` where there were some, `size BYTES` of them, and on a control plane or a member all members, when etcd answers;
@@ -37,9 +37,9 @@ elif systemctl is-active --quiet etcd.service; then s_list ${LOCAL_ETCDCTL}; fi`
 export const MEMBERS_PROBE = {
   name: 'members',
   script: `if [ -d ${DATA}/member ] || [ -d ${DATA}/restored/member ]; then echo data; elif [ -e ${HAS_SERVED} ]; then echo gone; fi
-stat -c 'size %s' ${DATA}/member/snap/db 2>/dev/null
-sed 's/^/restored /' ${RESTORED_FROM} 2>/dev/null
-ls ${DATA} 2>/dev/null | sed -n 's/^before-restore-/kept &/p'
+[ ! -d ${DATA}/member ] || stat -c 'size %s' ${DATA}/member/snap/db
+[ ! -e ${RESTORED_FROM} ] || sed 's/^/restored /' ${RESTORED_FROM}
+for s_p in ${DATA}/before-restore-*; do [ ! -e "$s_p" ] || echo "kept \${s_p##*/}"; done
 for s_p in ${SENT} ${DATA}/restored; do [ ! -e $s_p ] || echo "begun $(du -s -B1 $s_p | cut -f 1)"; done
 [ ! -d ${DATA}/member ] || timeout 3 bash -c 'exec 3<>/dev/tcp/127.0.0.1/2381 && printf "GET /health HTTP/1.0\\r\\n\\r\\n" >&3 && cat <&3' 2>/dev/null | grep -o NOSPACE
 ${scriptOf('view/etcd-files', { DATA, MARKER: HAS_SERVED })}

@@ -12,7 +12,10 @@ export const SNAPSHOTS = `${VAR}/before-upgrade`;
 export const snapshotName = ({ from, to }: Way): string => `${from}-to-${to}.db`;
 
 /** Prints the name of each, and when it was saved, in seconds since 1970. */
-export const UPGRADES_PROBE = { name: 'upgrades', script: `find ${SNAPSHOTS}/ -maxdepth 1 -name '*.db' -printf '%f %Ts\\n'` };
+export const UPGRADES_PROBE = {
+  name: 'upgrades',
+  script: `[ ! -d ${SNAPSHOTS} ] || find ${SNAPSHOTS}/ -maxdepth 1 -name '*.db' -printf '%f %Ts\\n'`,
+};
 
 /** A change of version that was begun. */
 export interface Way {

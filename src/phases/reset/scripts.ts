@@ -19,7 +19,8 @@ function left(kind: keyof Leaves, between = ' '): Shell {
 /** Whether anything of ours is there, and the packages that were installed. A file system that is mounted for our programs is not ours. */
 export const OURS_PROBE = {
   name: 'ours',
-  script: `{ ls -d ${VAR}/owned; find -H ${OPT} -mindepth 1 ! -name lost+found -printf '%H\\n' -quit; } 2>/dev/null | sed 's/^/path /'
+  script: `[ ! -e ${VAR}/owned ] || echo path ${VAR}/owned
+find -H ${OPT} -mindepth 1 ! -name lost+found -printf 'path %H\\n' -quit 2>/dev/null
 sed 's/^/package /' ${VAR}/before/packages 2>/dev/null`,
 };
 

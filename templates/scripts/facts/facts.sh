@@ -42,15 +42,18 @@ PATH=$PATH:/usr/sbin:/usr/bin:/sbin:/bin
 export LC_ALL PATH
 f_section() { printf '\n@facts %s\n' "$1"; }
 f_say() { printf '%s %s\n' "$1" "$2"; }
+# For a few lines: a process takes ten times as long, and every run asks every host.
+f_show() { while IFS= read -r f_l || [ -n "$f_l" ]; do printf '%s\n' "$f_l"; done <"$1"; }
 f_has() { command -v "$1" >/dev/null; }
 f_section begin
 printf '@facts clock %s\n' "$(date +%s%N)"
 
 # read takes single bytes, and a number under /proc/sys gives only its first one that way: grep and cat take it whole.
 f_section values
-f_kernel=$(uname -r)
+f_v=$(uname -rm)
+f_kernel=${f_v% *}
 f_say kernel "$f_kernel"
-f_say arch "$(uname -m)"
+f_say arch "${f_v##* }"
 f_say cpus "$(nproc || grep -c '^processor' /proc/cpuinfo)"
 f_has systemctl && f_say systemd "$(systemctl --version)"
 f_iptables=
@@ -60,11 +63,11 @@ f_section files
 grep -sH '' $f_files
 
 f_section os
-cat /etc/os-release || cat /usr/lib/os-release
+f_show /etc/os-release || f_show /usr/lib/os-release
 f_section memory
 head -n 5 /proc/meminfo || cat /proc/meminfo
 f_section swaps
-cat /proc/swaps
+f_show /proc/swaps
 f_section boot
 # Ours is among them: who comes behind it is told by the reader.
 grep -sHnE '^[[:space:]]*-?[a-z]+[./]' /etc/sysctl.d/zz*.conf /run/sysctl.d/zz*.conf /usr/local/lib/sysctl.d/zz*.conf /usr/lib/sysctl.d/zz*.conf
@@ -74,7 +77,7 @@ for f_u in zramswap zram-config armbian-zram-config dphys-swapfile; do
 done
 [ -e /run/cloud-init/status.json ] && [ ! -e /run/cloud-init/result.json ] && echo cloud-init
 f_section cgroups
-[ -e /sys/fs/cgroup/cgroup.controllers ] || cat /proc/cgroups
+[ -e /sys/fs/cgroup/cgroup.controllers ] || f_show /proc/cgroups
 
 f_section disks
 ! grep -qF ' /opt/slipway ' /proc/self/mounts || f_directories="$f_directories /opt/slipway"
@@ -113,7 +116,8 @@ f_section features
 f_d=/lib/modules/$f_kernel
 f_now=$(grep -oE "^($f_any) " /proc/modules; grep -oE "/($f_any)[.]ko" "$f_d/modules.builtin")
 f_later=
-f_v=$(cat /proc/sys/kernel/modules_disabled)
+f_v=
+read -r f_v </proc/sys/kernel/modules_disabled
 [ "$f_v" = 1 ] || f_later=$(grep -oE "^[^:]*/($f_any)[.]ko" "$f_d/modules.dep")
 # Usable without loading a module (0), by loading one (1), or nothing is known (2).
 f_module() {
@@ -180,17 +184,17 @@ if grep -qx filter /proc/net/ip_tables_names; then
   case "$f_l $f_v" in *-legacy*DROP* | *-legacy*REJECT*) echo legacy drops ;; esac
 fi
 f_section admitted
-cat /etc/slipway/forwarding/ports
+f_show /etc/slipway/forwarding/ports
 
 f_section services
 for f_u in firewalld ufw docker nftables fapolicyd; do
   for f_p in /etc/systemd/system/*.target.wants/$f_u.service; do [ -e "$f_p" ] && f_say "$f_u" enabled; done
 done
-grep -rqsF /opt/slipway/ /etc/fapolicyd && f_say fapolicyd-rules enabled
+[ -d /etc/fapolicyd ] && grep -rqsF /opt/slipway/ /etc/fapolicyd && f_say fapolicyd-rules enabled
 # `systemctl show` has systemd tell all that it knows of each, which takes three times as long.
 set -- firewalld ufw docker nftables fapolicyd NetworkManager systemd-networkd
 [ -d /run/systemd/system ] && for f_v in $(systemctl is-active "$@"); do f_say "$1" "$f_v"; shift; done
-grep -s '^ENABLED=' /etc/ufw/ufw.conf
+[ -e /etc/ufw/ufw.conf ] && grep '^ENABLED=' /etc/ufw/ufw.conf
 
 f_section sockets
 if f_has ss; then ss -lntup; else
@@ -202,11 +206,12 @@ for f_p in /etc/resolv.conf /run/systemd/resolve/resolv.conf; do [ -r $f_p ] && 
 f_section commands
 for f_p in $f_commands; do f_has $f_p && echo $f_p; done
 f_section cluster
-grep -hoE '"(cluster|host)" *: *"[^"]*"' /var/lib/slipway/state.json
-sed 's/^/id /' /var/lib/slipway/cluster-id
+grep -hoE '"(cluster|host)" *: *"[^"]*"|"(slipway-)?containerd.service"' /var/lib/slipway/state.json
+f_v=
+read -r f_v </var/lib/slipway/cluster-id
+[ -z "$f_v" ] || f_say id "$f_v"
 # Others have one at the same place.
-[ -d /var/lib/slipway ] && sha256sum /etc/kubernetes/pki/ca.crt | sed 's/^/authority /'
-grep -hoE '"(slipway-)?containerd.service"' /var/lib/slipway/state.json
+[ -d /var/lib/slipway ] && f_v=$(sha256sum /etc/kubernetes/pki/ca.crt) && f_say authority "$f_v"
 f_section leftovers
 printf '%s\n' "$f_traces" | while read -r f_of f_paths; do
   for f_p in $f_paths; do [ -e "$f_p" ] && f_say "$f_of" "$f_p"; done

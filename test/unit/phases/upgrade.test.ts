@@ -272,7 +272,7 @@ describe('what a cluster had before', () => {
     test('is told by the times of the files', () => {
       const directory = mkdtempSync(join(tmpdir(), 'slipway-snapshots-'));
       const files = 'touch -d @200 1.36.1-to-1.36.3.db; touch -d @100 1.36.1-to-1.37.2.db; touch 1.36.3-to-1.37.2.db.new';
-      const told = execSync(`${files}; ${UPGRADES_PROBE.script.replace(SNAPSHOTS, '.')} | sort`, { cwd: directory, encoding: 'utf8' });
+      const told = execSync(`${files}; ${UPGRADES_PROBE.script.replaceAll(SNAPSHOTS, '.')} | sort`, { cwd: directory, encoding: 'utf8' });
       rmSync(directory, { recursive: true });
       expect(told.trim()).toBe(saved);
     });
