@@ -1,5 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { setTimeout } from 'node:timers/promises';
 import { rounded } from './results.mjs';
 
 /** Ticks in a second, of /proc and of the records alike, on every architecture that we run on (time(7), acct(5)). */
@@ -56,6 +58,16 @@ export function accounting(file) {
       };
     },
   };
+}
+
+/** Resolves when the processors have been at work for less than a fifth of a second's time: a cluster goes on for a while with what a run has begun. */
+export async function untilIdle() {
+  for (let seconds = 0; seconds < 120; seconds++) {
+    const before = busy();
+    await setTimeout(1000);
+    if (busy() - before < availableParallelism() / 5) return;
+  }
+  throw new Error('somebody else is at work on this machine');
 }
 
 /** The kernel goes on with it until it is told, whoever began. */

@@ -14,7 +14,7 @@ const lab = await benchLab('bench', ['--hosts', '4']);
 const { work, quiet } = lab;
 
 const { kubernetesVersions } = await import('../dist/src/artifacts/catalogue.js');
-const { accounting, stopAccounting } = await import('./accounting.mjs');
+const { accounting, stopAccounting, untilIdle } = await import('./accounting.mjs');
 const { describe, slipway } = await import('./apply.mjs');
 const { pathLines } = await import('./critical-path.mjs');
 const { keep } = await import('./report.mjs');
@@ -31,6 +31,8 @@ async function timed(work) {
   const said = await work();
   return { seconds: rounded((performance.now() - start) / 1000), said };
 }
+
+const onceIdle = (work) => untilIdle().then(work);
 
 /** What one asks when one wants to know whether all is well: every host for its units, and the cluster for its nodes and pods. */
 const look = (kubectl) =>
@@ -56,9 +58,9 @@ async function byHand(name, { script, changeFlag }) {
   const counted = accounting(join(work, 'processes'));
   const install = await timed(() => run([], addresses.slice(0, 3)));
   const processor = counted.end();
-  const again = await timed(() => look(kubectl));
-  const joined = await timed(() => run(['--join'], [addresses[0], addresses[3]]));
-  const flag = await timed(() => lab.ssh(addresses[0], changeFlag(kubectl)));
+  const again = await onceIdle(() => timed(() => look(kubectl)));
+  const joined = await onceIdle(() => timed(() => run(['--join'], [addresses[0], addresses[3]])));
+  const flag = await onceIdle(() => timed(() => lab.ssh(addresses[0], changeFlag(kubectl))));
   console.log(`  ${install.said.replaceAll('\n', '; ')}\n  join: ${joined.said.replaceAll('\n', '; ')}`);
   return { processor, install: install.seconds, again: again.seconds, join: joined.seconds, flag: flag.seconds };
 }
@@ -89,13 +91,13 @@ until grep -qs -e --${FLAG.name}= $(pgrep -x kube-apiserver | sed 's|.*|/proc/&/
     const counted = accounting(join(work, 'processes'));
     let processor;
     const install = await slipway(lab, { name: 'install', done: () => (processor = counted.end()) });
-    const again = await slipway(lab, { name: 'again' });
+    const again = await onceIdle(() => slipway(lab, { name: 'again' }));
     if (again.steps !== 0) throw new Error(`the second apply did ${again.steps} steps`);
     writeFileSync(lab.clusterFile, all);
-    const joined = await slipway(lab, { name: 'join', verb: ['join', LAST], node: LAST });
+    const joined = await onceIdle(() => slipway(lab, { name: 'join', verb: ['join', LAST], node: LAST }));
     const flags = `  components: { kube-apiserver: { args: { ${FLAG.name}: ${FLAG.value} } } }\n`;
     writeFileSync(lab.clusterFile, all.replace(/^spec:\n/m, `$&${flags}`));
-    const flag = await slipway(lab, { name: 'flag' });
+    const flag = await onceIdle(() => slipway(lab, { name: 'flag' }));
     const runs = { install, again, join: joined, flag };
     for (const [name, run] of Object.entries(runs)) {
       console.log(`  ${name}:`);

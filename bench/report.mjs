@@ -124,7 +124,8 @@ touched; then a third worker, one more flag of the API server, and a look whethe
 - Slipway: \`slipway apply\` and \`join\`. Not in the others: digests of what arrived, plan, record and journal.
 
 All are measured until everything is on the hosts, all nodes are Ready and both pods of CoreDNS are; the flag until the API server is ready with it. A look by hand is
-one command on each host and three to the API; Slipway's is a second apply, which finds nothing to do. The aims: 1.15 of by hand, and 0.7 of kubeadm.
+one command on each host and three to the API; Slipway's is a second apply, which finds nothing to do. The look, the worker and the flag each begin when the
+processors have come to rest. The aims: an install in 1.15 of by hand and 0.7 of kubeadm, and a second apply in a second.
 
 ${table(
   ['', ...Object.values(ways), 'of by hand', 'of kubeadm'],
@@ -164,6 +165,11 @@ ${table(
     ),
   ]),
 )}
+
+What Slipway does beyond the script by hand, and where it shows: units in sandboxes of systemd, which are set up for each of their commands (the script has them for
+three units); manifests, labels and a look whether the API server is ready by kubectl, where the script has one curl; crictl on every node and etcdutl; a digest of
+every archive; and for each file a temporary one, a flush and a rename, with a record for reset, where the script unpacks one tar. Importing images one by one does not
+show: the script imports one archive.
 
 ${table(
   ['operator’s process', 'processor', 'memory'],
