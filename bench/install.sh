@@ -5,7 +5,7 @@
 #   bench/install.sh --binaries DIR --key FILE --known-hosts FILE [--user root] [--state DIR] [--join] [--prepare] CONTROL_PLANE_ADDRESS WORKER_ADDRESS...
 #
 # DIR holds etcd etcdctl kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kubectl containerd containerd-shim-runc-v2 ctr
-# runc flanneld coredns pause (all static), and cni/ with the CNI plugins; optionally packages/ with HAProxy's .deb files for hosts that should not
+# crictl runc flanneld coredns pause (all static), and cni/ with the CNI plugins; optionally packages/ with HAProxy's .deb files for hosts that should not
 # ask their mirror. On the first run compressed pieces and an image archive are made in DIR; that is not part of the times.
 # Prints seconds since the start per milestone. The state directory gets the CAs and all keys. ORACLE_KEEP=1 keeps what was rendered.
 # --join: the cluster is there, made with the same state directory, and these workers come to it. --prepare: makes the pieces, and no more.
@@ -28,8 +28,8 @@ piece cni opt/cni/bin "$binaries"/cni/*
 # The order in which bytes are sent is the order in which they are needed. A name ending in : is a mark for start.sh.
 first_order=(etcd kube-apiserver control-plane:)
 control_plane_order=(kube-controller-manager kube-scheduler controllers: containerd containerd-shim-runc-v2 ctr runc containerd: images.tar images:
-  kubelet flanneld cni kube-proxy node: kubectl etcdctl end:)
-worker_order=(containerd containerd-shim-runc-v2 ctr runc containerd: images.tar images: kubelet flanneld cni kube-proxy node: end:)
+  kubelet flanneld cni kube-proxy node: kubectl etcdctl crictl end:)
+worker_order=(containerd containerd-shim-runc-v2 ctr runc containerd: images.tar images: kubelet flanneld cni kube-proxy node: crictl end:)
 mark control-plane controllers containerd images node end
 
 # --- the clock ------------------------------------------------------------------------------------------------------------------

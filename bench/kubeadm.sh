@@ -12,7 +12,7 @@ here=$(cd "$(dirname "$0")/oracle" && pwd)
 . "$here/hosts.sh"
 
 # --- before the clock -------------------------------------------------------------------------------------------------------------
-for name in containerd containerd-shim-runc-v2 ctr runc kubelet kube-proxy flanneld kubectl; do piece "$name" usr/local/bin "$binaries/$name"; done
+for name in containerd containerd-shim-runc-v2 ctr runc kubelet kube-proxy flanneld kubectl crictl; do piece "$name" usr/local/bin "$binaries/$name"; done
 piece cni opt/cni/bin "$binaries"/cni/*
 piece kubeadm usr/local/bin "$binaries/kubeadm/kubeadm"
 for archive in "$binaries"/kubeadm/*.tar; do piece "kubeadm-${archive##*/}" var/lib/oracle "$archive"; done
@@ -27,10 +27,10 @@ order+=(kubelet kubeadm kubectl cni)
 images kube-controller-manager kube-scheduler
 order+=(flanneld kube-proxy node:)
 images coredns
-control_plane_order=("${order[@]}")
+control_plane_order=("${order[@]}" crictl)
 order=("${runtime[@]}")
 images pause coredns
-worker_order=("${order[@]}" kubelet kubeadm cni flanneld kube-proxy node:)
+worker_order=("${order[@]}" kubelet kubeadm cni flanneld kube-proxy node: crictl)
 
 # --- the clock --------------------------------------------------------------------------------------------------------------------
 [[ ! $prepare ]] || exit 0

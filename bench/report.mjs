@@ -167,7 +167,7 @@ ${table(
 )}
 
 What Slipway does beyond the script by hand, and where it shows: units in sandboxes of systemd, which are set up for each of their commands (the script has them for
-three units); manifests, labels and a look whether the API server is ready by kubectl, where the script has one curl; crictl on every node and etcdutl; a digest of
+three units); manifests, labels and a look whether the API server is ready by kubectl, where the script has one curl; etcdutl; a digest of
 every archive; and for each file a temporary one, a flush and a rename, with a record for reset, where the script unpacks one tar. Importing images one by one does not
 show: the script imports one archive.
 
