@@ -25,3 +25,14 @@ test('an /etc/cni that we made keeps the files that others have put there since,
   await giveBack();
   expect(existsSync(cni)).toBe(false);
 });
+
+test('a line of the record that was written in part names nothing of ours', async () => {
+  const host = shellHost('a', { root });
+  const [ours, theirs] = [join(root, 'bin/kubectl'), join(root, 'bin/theirs')];
+  mkdirSync(join(root, 'bin'));
+  for (const file of [ours, theirs]) writeFileSync(file, '');
+  writeFileSync(join(root, 'a/var/owned'), `${ours}\n${join(root, 'bin')}`);
+
+  await host.run(restoreFiles);
+  expect(readdirSync(join(root, 'bin'))).toEqual(['theirs']);
+});

@@ -10,7 +10,10 @@ s_open() { s_directory "$1" && s_is_open "$1"; }
 s_was() { while read -r s_mode s_owner s_path; do [ "$s_path" = "$1" ] && return; done 2>/dev/null <"$s_before/directories"; }
 s_listed() { grep -qsxF -e "$2" "$s_before/$1"; }
 
-sort -ru "$VAR/owned" 2>/dev/null | while read -r s_p; do
+# Whole lines only: where the power went, the last may have /usr/local of /usr/local/bin/kubectl.
+s_owned_paths() { head -n "$(wc -l <"$VAR/owned")" "$VAR/owned"; }
+
+s_owned_paths 2>/dev/null | sort -ru | while read -r s_p; do
   case $s_p in "$VAR" | "$VAR"/* | "$OPT"/*) continue ;; /*/*) ;; *) continue ;; esac
   # Half a file, where the power went while it was written.
   rm -f "${s_p%/*}/.${s_p##*/}.slipway-new"
