@@ -16,6 +16,7 @@ const noSourceMaps = {
   setup: ({ onLoad }) => onLoad({ filter: /node_modules\/source-map\// }, () => ({ contents: 'module.exports = {};' })),
 };
 
+/** See the file in whose place it comes. */
 const precompiledTemplates = {
   name: 'precompiled templates',
   setup: ({ onLoad }) =>

@@ -19,7 +19,7 @@ export function wholeNumber(text: string | undefined): number {
 /** An IPv4 or IPv6 address, the latter with a zone perhaps; undefined: it is none. */
 export function address(text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
-  const [, plain] = /^([\da-fA-F:.]+)(?:%[\w.-]{1,15})?$/.exec(text) ?? [];
+  const [, plain] = /^([\da-fA-F:.]{2,45})(?:%[\w.-]{1,15})?$/.exec(text) ?? [];
   // Node's own pattern for IPv6 takes longer to compile than all facts to read.
   return plain !== undefined && (isIPv4(plain) || ipaddr.IPv6.isValid(plain)) ? text : undefined;
 }

@@ -217,8 +217,9 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
   test.each([true, false])('makes a directory that somebody else makes at the same moment (shared: %j)', (shared) => {
     const path = join(root, 'etc/both');
     const script = shellFor({ kind: 'directory', path, mode: '0700', owner, ...(shared ? { shared } : {}) }, []);
-    // Between the look whether it is there and the removal of what may be in its place.
-    const other = `set -e; own() { :; }; rm() { mkdir -p "$2"; command rm "$@"; }`;
+    // Between the look whether it is there and the removal of what is in its place.
+    writeFileSync(path, '');
+    const other = `set -e; own() { :; }; rm() { command rm "$2"; mkdir "$2"; command rm "$@"; }`;
     expect(spawnSync(shell, ['-c', `${other}\n${script}`]).status).toBe(0);
     expect(statSync(path).mode & 0o777).toBe(0o700);
   });
