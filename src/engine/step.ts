@@ -190,7 +190,8 @@ export interface Desired {
   effect?: string;
 }
 
-export type Lane = 'main' | 'delivery' | 'packages' | 'images' | 'api' | 'controllers' | 'reloads' | 'rollout';
+export const LANES = ['main', 'delivery', 'packages', 'images', 'api', 'controllers', 'reloads', 'rollout'] as const;
+export type Lane = (typeof LANES)[number];
 
 /** A desired thing that is not so yet. */
 export interface Step extends Omit<Desired, 'after' | 'found'> {

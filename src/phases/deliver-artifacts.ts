@@ -103,12 +103,13 @@ const PAUSE = 'image-pause';
 /** In the order in which the host can use them. */
 export function artefactNames(context: Context, host: Host): string[] {
   const binaries = declarations(context, host).flatMap(({ declaration }) => declaration.artefacts ?? []);
-  if (!isNode(host)) return binaries;
-  // Pods may come as soon as the kubelet runs, and each begins with this image. A node runs without what people look into it with.
+  const all = [...binaries, ...(isNode(host) ? nodeImages(context.cluster) : [])];
+  const others = all.filter((name) => name !== PAUSE && name !== crictl.name);
   return [
-    ...binaries.flatMap((name) => (name === kubelet.name ? [name, PAUSE] : name === crictl.name ? [] : [name])),
-    ...nodeImages(context.cluster).filter((name) => name !== PAUSE),
-    ...binaries.filter((name) => name === crictl.name),
+    // Pods may come as soon as the kubelet runs, and each begins with this image.
+    ...others.flatMap((name) => (name === kubelet.name ? [name, PAUSE] : [name])),
+    // A node runs without what people look into it with.
+    ...all.filter((name) => name === crictl.name),
   ];
 }
 

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import type { Cluster } from '../config/cluster.ts';
 import type { Diffs } from '../engine/current.ts';
 import type { Plan } from '../engine/plan.ts';
-import type { Action, Step } from '../engine/step.ts';
+import { LANES, type Action, type Step } from '../engine/step.ts';
 import { limitTo } from './open/limit.ts';
 
 export const PLAN_API_VERSION = 'slipway.dev/v1';
@@ -152,7 +152,7 @@ const step = z
     summary: z.string().describe('What is done, as a person reads it.'),
     reason: z.string().describe('Why: what differs on the host from what the cluster file says.'),
     lane: z
-      .enum(['main', 'delivery', 'packages', 'images', 'api', 'controllers', 'reloads', 'rollout'])
+      .enum(LANES)
       .describe(
         'Steps of one host and lane run in the order of the plan; lanes run side by side, and so do steps that concern different hosts.',
       ),

@@ -10,7 +10,7 @@ import { someOf } from '../../../src/checks/some-of.ts';
 import { verifyChecks } from '../../../src/checks/verify/index.ts';
 import { parseCall, readPods, tryOut } from '../../../src/checks/verify/trial.ts';
 import type { TrialPod } from '../../../src/checks/verify/verify.ts';
-import { callerScript, observerLabel, observerScript } from '../../../src/checks/verify/trial-script.ts';
+import { callerScript, observerLabel, observerScript, type CallerOptions } from '../../../src/checks/verify/trial-script.ts';
 import { emptyState, RUN } from '../../../src/engine/state.ts';
 import { KUBECTL } from '../../../src/components/topology.ts';
 import { scriptedHost } from '../../helpers/scripted-host.ts';
@@ -89,6 +89,18 @@ describe('the caller of a node', () => {
   beforeEach(async () => (directory = await mkdtemp(join(tmpdir(), 'slipway-caller-'))));
   afterEach(() => rm(directory, { recursive: true, force: true }));
 
+  const caller = (options: Partial<CallerOptions>): string =>
+    callerScript({
+      namespace: 'slipway-verify-1',
+      own: { name: 'echo-0', address: '127.0.0.1' },
+      port: 9,
+      pods: {},
+      services: { echo: '127.0.0.1', self: '127.0.0.1', name: undefined },
+      runtime: directory,
+      patience: 0,
+      ...options,
+    });
+
   /** With containerd's files of one pod, whose network is this machine's. */
   async function calls({
     http,
@@ -133,14 +145,10 @@ describe('the caller of a node', () => {
     await new Promise<void>((bound) => resolver.bind(0, '127.0.0.1', bound));
     try {
       const [{ port: http }, { port: dns }] = [pod.address() as AddressInfo, resolver.address()];
-      const script = callerScript({
-        namespace: 'slipway-verify-1',
-        own: { name: 'echo-0', address: '127.0.0.1' },
+      const script = caller({
         port: http,
         pods: { 'echo-0': '127.0.0.1' },
         services: { echo: '127.0.0.1', self: '127.0.0.1', name: 'echo' },
-        runtime: directory,
-        patience: 0,
       });
       const found = await calls({ http, dns, script });
       expect(found.map(({ kind }) => kind).toSorted()).toEqual([
@@ -171,15 +179,7 @@ describe('the caller of a node', () => {
     });
     await new Promise<void>((listening) => service.listen(0, '127.0.0.1', listening));
     try {
-      const script = callerScript({
-        namespace: 'slipway-verify-1',
-        own: { name: 'echo-0', address: '127.0.0.1' },
-        port: 80,
-        pods: {},
-        services: { echo: '127.0.0.1', self: '127.0.0.1', name: undefined },
-        runtime: directory,
-        patience: 0,
-      });
+      const script = caller({ port: 80 });
       const found = await calls({ http: (service.address() as AddressInfo).port, dns: 9, script });
       expect(found.map(({ kind, ok }) => `${kind} ${ok}`).toSorted()).toEqual([
         'host true',
@@ -203,15 +203,7 @@ describe('the caller of a node', () => {
       resolver.send(Buffer.concat([header, query.subarray(12), answer]), port, '127.0.0.1');
     });
     await new Promise<void>((bound) => resolver.bind(0, '127.0.0.1', bound));
-    const script = callerScript({
-      namespace: 'slipway-verify-1',
-      own: { name: 'echo-0', address: '127.0.0.1' },
-      port: 9,
-      pods: {},
-      services: { echo: '127.0.0.1', self: '127.0.0.1', name: 'echo' },
-      runtime: directory,
-      patience: 0,
-    });
+    const script = caller({ services: { echo: '127.0.0.1', self: '127.0.0.1', name: 'echo' } });
     const search = 'a.svc.kubernetes.local svc.kubernetes.local kubernetes.local lab.test corp.test';
     try {
       const found = await calls({
@@ -227,30 +219,13 @@ describe('the caller of a node', () => {
   });
 
   test('calls the pods of a thousand nodes, as with --deep', async () => {
-    const script = callerScript({
-      namespace: 'slipway-verify-1',
-      own: { name: 'echo-0', address: '127.0.0.1' },
-      port: 9,
-      pods: Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [`echo-${i}`, '127.0.0.1'])),
-      services: { echo: '127.0.0.1', self: '127.0.0.1', name: undefined },
-      runtime: directory,
-      patience: 0,
-    });
+    const script = caller({ pods: Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [`echo-${i}`, '127.0.0.1'])) });
     const found = await calls({ http: 9, dns: 9, script: script.replaceAll('s_until() {', '$& echo "$1 called"; return') });
     expect(found.filter(({ kind }) => kind === 'pod')).toHaveLength(1000);
   }, 120_000);
 
   test('has reached a name server outside that refuses', async () => {
-    const script = callerScript({
-      namespace: 'slipway-verify-1',
-      own: { name: 'echo-0', address: '127.0.0.1' },
-      port: 9,
-      pods: {},
-      services: { echo: '127.0.0.1', self: '127.0.0.1', name: undefined },
-      outside: '127.0.0.1',
-      runtime: directory,
-      patience: 0,
-    });
+    const script = caller({ outside: '127.0.0.1' });
     expect(await calls({ http: 9, dns: 9, script: script.replaceAll(/'HTTP 200 \*' \d+/g, "'HTTP 200 *' 0") })).toContainEqual({
       kind: 'outside',
       to: '127.0.0.1',
