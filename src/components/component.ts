@@ -80,6 +80,8 @@ export interface Declaration {
   /** The same for whoever works on the host: what is at such a place already stays. */
   conveniences?: Readonly<Record<string, string>>;
   unit?: UnitSpec;
+  /** Where it has a unit, that one wants them, and they are to run while it does. */
+  companions?: readonly Companion[];
   ports?: readonly PortSpec[];
   health?: HealthSpec;
   /** What it has in the cluster itself: applied by one of the control planes that declare it. */
@@ -155,6 +157,14 @@ export interface UnitSpec {
   restartOnRenewal?: readonly string[];
   /** What other components have files of, and this daemon reads when it starts. */
   reads?: readonly Reference[];
+}
+
+/** A unit that looks after a component, which serves without it too: when it is stopped, verification warns. */
+export interface Companion {
+  /** `NAME.service` or `NAME.timer`. */
+  name: string;
+  /** What is not done without it, in words that follow "so". */
+  loss: string;
 }
 
 /** A command-line flag, printed one per line. `since` and `until` (exclusive) are the Kubernetes versions that have it. */

@@ -29,6 +29,10 @@ export interface Declared {
   declaration: Declaration;
 }
 
+/** Names of all units that are to run: a component's own, then its companions. */
+export const unitsIn = ({ declaration: { unit, companions = [] } }: Declared): string[] =>
+  [...(unit === undefined ? [] : [unit]), ...companions].map(({ name }) => name);
+
 /** What the components declare for a host. Nearly every phase asks. */
 export const declarations = (declaring: Declaring, host: Host): Declared[] => declaredBy(declaring)(host);
 

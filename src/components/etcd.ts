@@ -15,8 +15,8 @@ export const HAS_SERVED = '/etc/etcd/has-served';
 const AWAIT_DATA = '/etc/etcd/await-data';
 const RECONNECT = '/etc/etcd/reconnect';
 const LOCAL_URL = 'https://127.0.0.1:2379';
-/** Started with etcd, which wants the timer. */
-const DEFRAG = { service: `${UNITS}/etcd-defrag.service`, timer: `${UNITS}/etcd-defrag.timer` };
+const DEFRAG_TIMER = 'etcd-defrag.timer';
+const DEFRAG = { service: `${UNITS}/etcd-defrag.service`, timer: `${UNITS}/${DEFRAG_TIMER}` };
 
 export const ETCD_USER = 'etcd';
 
@@ -111,6 +111,7 @@ export const etcd: Component = {
           owner: OWNER,
         },
       ],
+      companions: [{ name: DEFRAG_TIMER, loss: 'the database of etcd only ever grows' }],
       unit: {
         name: 'etcd.service',
         path: '/usr/lib/systemd/system/etcd.service',
@@ -122,6 +123,7 @@ export const etcd: Component = {
           data: DATA,
           awaitData: AWAIT_DATA,
           reconnect: RECONNECT,
+          defragTimer: DEFRAG_TIMER,
           marker: HAS_SERVED,
           oomScore: oomScore(facts, 'server'),
         },

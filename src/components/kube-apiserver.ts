@@ -55,7 +55,7 @@ export const signingKeyFile = ({ components }: Cluster): string =>
 const tools = { kubectl: '/usr/local/bin/kubectl', etcdctl: '/usr/local/bin/etcdctl' } as const;
 
 /** Keeps clients away from an API server without etcd: see the script. The API server's unit wants this one. */
-export const FENCE = { script: `${TOOLS}/fence`, unit: 'kube-apiserver-fence.service' };
+const FENCE = { script: `${TOOLS}/fence`, unit: 'kube-apiserver-fence.service' };
 
 /** For the requests in flight, when the load balancers have noticed that it ends. */
 const DRAIN_SECONDS = 26;
@@ -175,6 +175,7 @@ export const kubeApiserver: Component = {
         reads: ['document:encryption-config.yaml'],
         flags: flags(),
       },
+      companions: [{ name: FENCE.unit, loss: 'an API server that loses its etcd keeps its clients' }],
       ports: [{ port: API_PORT, protocol: 'tcp', from: 'anyone', pods: true, purpose: 'Kubernetes API' }],
     };
 

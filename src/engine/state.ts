@@ -43,6 +43,10 @@ export interface UnitState {
   digest: string | undefined;
 }
 
+/** Whether systemd knows the unit, and it neither runs nor is on its way up or down. */
+export const isDown = (unit: Pick<UnitState, 'loaded' | 'active'> | undefined): boolean =>
+  unit?.loaded === true && ['inactive', 'failed'].includes(unit.active);
+
 export interface InspectRequest {
   /** Directories and files whose contents we own: listed and hashed. */
   roots: readonly string[];

@@ -1,43 +1,23 @@
-import { sh } from '../base/quote.ts';
-import { FENCE, kubeApiserver } from '../components/kube-apiserver.ts';
+import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { kubeControllerManager } from '../components/kube-controller-manager.ts';
 import { kubeScheduler } from '../components/kube-scheduler.ts';
 import { etcdMembers, isEtcdMember } from '../components/topology.ts';
 import type { Phase } from '../engine/phase.ts';
-import { stepId, waiting, type Desired } from '../engine/step.ts';
+import { waiting, type Desired } from '../engine/step.ts';
 import { knownMembers } from '../view/members.ts';
-import { stateOf, type Context } from './context/context.ts';
+import type { Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { rolledOut } from './rollout/index.ts';
-import { isLoaded, isStopped, restarts, serves } from './rollout/turn.ts';
+import { isLoaded } from './rollout/turn.ts';
 import { promotedStep } from './steps/step-ids.ts';
 
 export const controlPlane: Phase<Context> = {
   id: 'control-plane',
   title: 'Control plane',
   summary: 'Starts the API server, the controller manager and the scheduler; where they serve already, host by host.',
-  plan: (context) => [
-    ...install(context, kubeApiserver, kubeControllerManager, kubeScheduler).map(oncePromoted(context)).flatMap(rolledOut(context)),
-    ...install(context, kubeApiserver).flatMap((installation) => stoppedFence(context, installation)),
-  ],
+  plan: (context) =>
+    install(context, kubeApiserver, kubeControllerManager, kubeScheduler).map(oncePromoted(context)).flatMap(rolledOut(context)),
 };
-
-/** It starts whenever its API server does, and not in between. */
-function stoppedFence(context: Context, installation: Installation): Desired[] {
-  const { host } = installation;
-  if (!isStopped(context, host, FENCE.unit)) return [];
-  const fence = stateOf(context, host).units[FENCE.unit]!;
-  if (fence.starting || !serves(context, host, API_SERVER) || restarts(context, installation)) return [];
-  return [
-    {
-      id: stepId(host.name, kubeApiserver.name, 'fence'),
-      host: host.name,
-      summary: `start ${FENCE.unit}, which is ${fence.active}`,
-      drift: true,
-      action: { kind: 'script', script: sh`systemctl start --no-block ${FENCE.unit}` },
-    },
-  ];
-}
 
 /**
  * An API server without a member of etcd beside it names all of them, and learns of no others by itself: it has its turn when they change. Certificates are
@@ -62,6 +42,6 @@ function oncePromoted(context: Context): (installation: Installation) => Install
     const { host, component, inputs, start } = installation;
     if (by === undefined || component !== kubeApiserver || !isLoaded(context, host, API_SERVER)) return installation;
     const after = (isEtcdMember(host) ? [host] : etcdMembers(context.cluster)).map((member) => promotedStep(by, member));
-    return { host, component, inputs: inputs.map((step) => waiting(step, { after })), start: start && waiting(start, { after }) };
+    return { ...installation, inputs: inputs.map((step) => waiting(step, { after })), start: start && waiting(start, { after }) };
   };
 }

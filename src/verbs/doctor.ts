@@ -1,6 +1,6 @@
 import pLimit from 'p-limit';
 import { LOCAL_ETCDCTL } from '../components/etcd.ts';
-import { asFarAsKnown, declarations } from '../components/declare.ts';
+import { asFarAsKnown, declarations, unitsIn } from '../components/declare.ts';
 import { isControlPlane, isEtcdMember, KUBECTL } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { isSlipwayError, messageOf, SlipwayErrors, type SlipwayError } from '../base/errors.ts';
@@ -54,7 +54,7 @@ async function filesOf(open: OpenCluster, { context, host }: { context: Context;
     const error = context.unread?.find((each) => each.host.name === host.name)?.error;
     return { ...(error && (await despite(open, { host, error }))), [`${host.name}/unread.txt`]: `${error?.message ?? ''}\n` };
   }
-  const units = declarations(asFarAsKnown(context), host).flatMap(({ declaration: { unit } }) => (unit === undefined ? [] : [unit.name]));
+  const units = declarations(asFarAsKnown(context), host).flatMap(unitsIn);
   return { [`${host.name}/facts.json`]: facts, ...(await lookAt(open, { host, units })) };
 }
 

@@ -84,15 +84,24 @@ describe('drift', () => {
     await lab.ok('repair', '--yes');
   });
 
+  test('of units that only look after others is warned of, and they are started', async () => {
+    const companions = ['etcd-defrag.timer', 'kube-apiserver-fence.service', 'slipway-certificates.timer'];
+    await lab.on('cp-1', `systemctl stop ${companions.join(' ')}`);
+    const { stdout } = await lab.slipway('status');
+    for (const name of companions) expect(stdout).toContain(name);
+
+    await lab.ok('repair', '--yes');
+    expect(await lab.on('cp-1', `systemctl is-active ${companions.join(' ')}`)).toBe('active\nactive\nactive');
+  });
+
   test('of a pod network that was cleaned away, as forums advise, is mended under pods that go on running', async () => {
     const address = await startServer(lab, 'server');
     await lab.on('w-1', 'ip link delete cni0; rm -r /var/lib/cni /run/flannel; mv /etc/cni /tmp/cni');
     await lab.on('w-2', 'rm /run/containerd/containerd.sock');
     await expect(callServer(lab, address)).rejects.toThrow();
-    await lab.on('cp-1', 'ip route flush root 10.244.0.0/16; systemctl stop kube-apiserver-fence');
+    await lab.on('cp-1', 'ip route flush root 10.244.0.0/16');
 
     await lab.ok('repair', '--yes');
-    expect(await lab.on('cp-1', 'systemctl is-active kube-apiserver-fence')).toBe('active');
     await callServer(lab, address);
     expect(await lab.kubectl('get pod server -o jsonpath={..restartCount}')).toBe('0');
     // The plugins take the file for one of their own.

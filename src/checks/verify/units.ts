@@ -1,6 +1,8 @@
 import { count } from '../../base/words.ts';
 import type { Host } from '../../config/cluster.ts';
 import { scriptOf } from '../../base/scripts.ts';
+import { unitsIn } from '../../components/declare.ts';
+import { isDown, type UnitState } from '../../engine/state.ts';
 import { hasLostData } from '../../view/members.ts';
 import { hintFor, lastWords, relevantLines } from './unit-log.ts';
 import {
@@ -23,15 +25,22 @@ export const units: VerifyCheck = {
   id: 'units',
   title: 'Every unit is active and stays so',
   covers: () => true,
-  probe: (host, context) => scriptOf('checks/units', { UNITS: unitsOf(context, host), PATIENCE: context.patience }),
+  probe: (host, context) => scriptOf('checks/units', { UNITS: declared(context, host).flatMap(unitsIn), PATIENCE: context.patience }),
   run(context) {
     const hosts = context.cluster.hosts.filter((host) => context.seen(host) !== undefined);
     const findings = hosts.flatMap((host) => judge(host, unitsOf(context, host), context));
+    const warnings = hosts.flatMap((host) => {
+      const { after } = parseUnits(context.seen(host)!);
+      return stoppedCompanions(context, host, (name) => after.find(({ id }) => id === name));
+    });
     const restarts = hosts.flatMap((host) =>
       parseUnits(context.seen(host)!).after.flatMap(({ id, restarts: n }) => (n > 0 ? [{ host: host.name, unit: id, restarts: n }] : [])),
     );
     const total = hosts.reduce((sum, host) => sum + unitsOf(context, host).length, 0);
-    return verdict(findings, { message: `${count(total, 'unit')} on ${count(hosts.length, 'host')}`, data: { units: total, restarts } });
+    return verdict([...findings, ...warnings], {
+      message: `${count(total, 'unit')} on ${count(hosts.length, 'host')}`,
+      data: { units: total, restarts },
+    });
   },
   quick: (context) => fromStates(context),
 };
@@ -95,6 +104,24 @@ function judge(host: Host, names: readonly string[], context: CheckContext): Ver
   });
 }
 
+/** Beside a unit that is down itself they are not worth a word. */
+function stoppedCompanions(
+  context: VerifyContext,
+  host: Host,
+  stateOf: (unit: string) => Pick<UnitState, 'loaded' | 'active' | 'starting'> | undefined,
+): VerifyFinding[] {
+  return declared(context, host).flatMap(({ declaration: { unit, companions = [] } }) =>
+    unit !== undefined && stateOf(unit.name)?.active !== 'active'
+      ? []
+      : companions.flatMap(({ name, loss }) => {
+          const found = stateOf(name);
+          return isDown(found) && !found!.starting
+            ? [warning(host.name, `${name} is ${found!.active}, so ${loss}`, { hint: 'slipway repair starts it' })]
+            : [];
+        }),
+  );
+}
+
 /** What is wrong with a unit, in words after its name; undefined: nothing. `more`: restarts between two looks. */
 function state({ active, sub, result, restarts }: Unit, more: number): string | undefined {
   if (active === 'active' && more === 0) return undefined;
@@ -133,5 +160,8 @@ function fromStates(context: VerifyContext): CheckResult {
       return [failing(host.name, `${name} is ${unit.active}`, { hint: 'slipway verify shows its log' })];
     }),
   );
-  return verdict(findings, { message: `active on ${count(context.cluster.hosts.length, 'host')}` });
+  const warnings = context.cluster.hosts.flatMap((host) =>
+    stoppedCompanions(context, host, (name) => context.states[host.name]?.units[name]),
+  );
+  return verdict([...findings, ...warnings], { message: `active on ${count(context.cluster.hosts.length, 'host')}` });
 }

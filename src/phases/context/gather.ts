@@ -337,7 +337,7 @@ const scriptsOf = (...probes: readonly { name: string; script: Shell }[]): Recor
 
 /** All that any host may have from us. */
 export const ownedUnits = ownedRoots()
-  .filter((path) => path.endsWith('.service'))
+  .filter((path) => /\.(service|timer)$/.test(path))
   .map((path) => basename(path));
 
 const inspectRequest: InspectRequest = {

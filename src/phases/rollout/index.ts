@@ -2,6 +2,7 @@ import type { Desired } from '../../engine/step.ts';
 import { oncePerContext } from '../context/context.ts';
 import { stepsOf, type Installation } from '../steps/install.ts';
 import { inBatches } from './batches.ts';
+import { stoppedCompanions } from './companions.ts';
 import { oneByOne } from './one-by-one.ts';
 
 /** How a component's installation reaches a host, by what its component declares of its rollout. */
@@ -9,6 +10,7 @@ export const rolledOut = oncePerContext((context): ((installation: Installation)
   const ways = { 'one-by-one': oneByOne(context), batches: inBatches(context) };
   return (installation) => {
     const { rollout } = installation.component;
-    return rollout === undefined ? stepsOf([installation]) : ways[rollout](installation);
+    const steps = rollout === undefined ? stepsOf([installation]) : ways[rollout](installation);
+    return [...steps, ...stoppedCompanions(context, installation)];
   };
 });

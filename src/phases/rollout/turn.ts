@@ -1,6 +1,6 @@
 import { sh, type Shell } from '../../base/quote.ts';
 import type { Host } from '../../config/cluster.ts';
-import type { UnitState } from '../../engine/state.ts';
+import { isDown, type UnitState } from '../../engine/state.ts';
 import type { WaitAction } from '../../engine/step.ts';
 import { stateOf, type Context } from '../context/context.ts';
 import { endedUnits } from '../issue-certificates.ts';
@@ -26,8 +26,7 @@ const stateOfUnit = (context: Context, host: Host, unit: string): UnitState | un
 
 export const isLoaded = (...of: Parameters<typeof stateOfUnit>): boolean => stateOfUnit(...of)?.loaded === true;
 
-export const isStopped = (...of: Parameters<typeof stateOfUnit>): boolean =>
-  isLoaded(...of) && ['inactive', 'failed'].includes(stateOfUnit(...of)!.active);
+export const isStopped = (...of: Parameters<typeof stateOfUnit>): boolean => isDown(stateOfUnit(...of));
 
 export const serves = (...[context, host, unit]: Parameters<typeof stateOfUnit>): boolean =>
   ['active', 'reloading'].includes(stateOfUnit(context, host, unit)?.active ?? '') &&

@@ -4,7 +4,7 @@ import { once, onceForEqual } from '../../base/once.ts';
 import { declarations, versionsOn, type Declared } from '../../components/declare.ts';
 import { components } from '../../components/index.ts';
 import { BIN } from '../../components/topology.ts';
-import type { Component, FileSpec, Flag, Reference, UnitSpec } from '../../components/component.ts';
+import type { Companion, Component, FileSpec, Flag, Reference, UnitSpec } from '../../components/component.ts';
 import type { Host } from '../../config/cluster.ts';
 import { digestOf, wantedDigest } from '../../engine/plan.ts';
 import { stepId, waiting, type Content, type Desired, type FileAction, type StepId, type UnitAction } from '../../engine/step.ts';
@@ -25,6 +25,7 @@ export interface Installation {
   /** What its unit runs from: users, directories, files, links, kernel parameters, and the unit's own file last. */
   inputs: readonly Desired[];
   start: UnitStep | undefined;
+  companions: readonly Companion[];
 }
 
 /** The one way in which components get onto their hosts, host by host. */
@@ -69,6 +70,7 @@ function installationOf(context: Context, host: Host, { component, declaration }
     conveniences = {},
     sysctls,
     unit,
+    companions = [],
   } = declaration;
   const delivered = artefacts.map((name) => deliveryStep(host, name));
 
@@ -130,7 +132,7 @@ function installationOf(context: Context, host: Host, { component, declaration }
     }
   }
   if (sysctls) add(own('sysctls'), 'set kernel parameters', { kind: 'sysctl', settings: sysctls });
-  if (!unit) return { host, component, inputs: steps, start: undefined };
+  if (!unit) return { host, component, inputs: steps, start: undefined, companions };
   const unitText = unitRenderer(context, host, { component, unit });
   const { digest, wish } = unitDigests(context, host, { component, declaration, text: unitText(''), contents });
   const file = (inputs: string): FileAction => ({
@@ -170,7 +172,7 @@ function installationOf(context: Context, host: Host, { component, declaration }
     // A package manager takes its time: what needs it waits there, and nothing else on the host waits for it.
     ...(packages.length === 0 ? { needs: delivered } : { lane: 'packages' as const, needs: [...packages, ...steps.map(({ id }) => id)] }),
   };
-  return { host, component, inputs: steps, start };
+  return { host, component, inputs: steps, start, companions };
 }
 
 /** CNI plugins are found by their directory, images are imported: neither is a command. */

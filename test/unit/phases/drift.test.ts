@@ -3,7 +3,6 @@ import { apply } from '../../../playbooks/apply.ts';
 import { repair } from '../../../playbooks/repair.ts';
 import { sha256Of } from '../../../src/base/digest.ts';
 import { CNI_CONFIG, etcdStore, SUBNET_FILE } from '../../../src/components/flanneld.ts';
-import { FENCE } from '../../../src/components/kube-apiserver.ts';
 import { parseManifests } from '../../../src/config/manifests.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
@@ -48,18 +47,23 @@ describe('drift', () => {
     expect(drift(cluster({}))).toEqual([]);
   });
 
-  describe('of a fence', () => {
-    const fence = (change: Partial<HostState['units'][string]>): Change => unit(FENCE.unit, { loaded: true, ...change });
-    const START = 'cp-1/kube-apiserver/fence: to be done';
+  describe.each([
+    ['kube-apiserver-fence.service', 'kube-apiserver'],
+    ['etcd-defrag.timer', 'etcd'],
+  ])('of the companion %s', (name, of) => {
+    const companion = (change: Partial<HostState['units'][string]>): Change => unit(name, { loaded: true, ...change });
+    const START = `cp-1/${of}/companion/${name}: to be done`;
 
-    test.each(['inactive', 'failed'])('that is %s beside its API server starts it, and nothing else', (active) => {
-      expect(drift(cluster({ hosts: { 'cp-1': fence({ active }) } }))).toEqual([START]);
+    test.each(['inactive', 'failed'])('that is %s beside its daemon starts it, and nothing else, whatever is pending', (active) => {
+      const hosts = { 'cp-1': companion({ active }) };
+      expect(drift(cluster({ hosts }))).toEqual([START]);
+      expect(drift(cluster({ hosts, now: `  components: { ${of}: { args: { log-format: json } } }` }))).toEqual([START]);
     });
 
     test.each<[string, Change]>([
-      ['it runs', fence({ active: 'active' })],
-      ['it is about to', fence({ active: 'inactive', starting: true })],
-      ['its API server is down', (state) => unit('kube-apiserver.service', { active: 'inactive' })(fence({ active: 'inactive' })(state))],
+      ['it runs', companion({ active: 'active' })],
+      ['it is about to', companion({ active: 'inactive', starting: true })],
+      ['its daemon is down', (state) => unit(`${of}.service`, { active: 'inactive' })(companion({ active: 'inactive' })(state))],
     ])('is none where %s', (_, change) => {
       expect(drift(cluster({ hosts: { 'cp-1': change } }))).not.toContain(START);
     });

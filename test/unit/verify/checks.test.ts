@@ -2,6 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { freePort } from '../../../src/checks/verify/host-port.ts';
 import { verifyChecks } from '../../../src/checks/verify/index.ts';
 import { verdict, failing, warning } from '../../../src/checks/verify/verify.ts';
+import { declarations, unitsIn } from '../../../src/components/declare.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
@@ -69,6 +70,35 @@ describe('units', () => {
     expect(ask('units', { printed: { 'w-1': printed(kubelet({ LoadState: 'not-found', ActiveState: 'inactive' })) } }).message).toBe(
       'w-1: kubelet.service is not installed',
     );
+  });
+
+  describe('of a control plane', () => {
+    const { cluster } = context();
+    const names = declarations(context(), cluster.hosts[0]!).flatMap(unitsIn);
+    /** What verify and what status say where these are stopped. */
+    function without(...stopped: string[]): string[] {
+      const activeOf = (name: string): string => (stopped.includes(name) ? 'inactive' : 'active');
+      const blocks = names.map((name) => block(name, { ActiveState: activeOf(name) })).join('\n\n');
+      const { ok, message } = ask('units', { printed: { 'cp-1': `@before\n${blocks}\n@after\n${blocks}` } });
+      const idle = { loaded: true, enabled: true, needsReload: false, restarts: 0, digest: undefined };
+      const units = Object.fromEntries(names.map((name) => [name, { ...idle, active: activeOf(name) }]));
+      const states = Object.fromEntries(cluster.hosts.map(({ name }) => [name, { ...emptyState, units }]));
+      return [`${ok} ${message}`, quick({ states })['units']!];
+    }
+
+    test.each([
+      ['kube-apiserver-fence.service', 'an API server that loses its etcd keeps its clients'],
+      ['etcd-defrag.timer', 'the database of etcd only ever grows'],
+      ['slipway-certificates.timer', 'nobody is warned before certificates end'],
+    ])('warn of a stopped %s, and tell what is lost', (name, loss) => {
+      expect(without(name)).toEqual(Array(2).fill(`warn cp-1: ${name} is inactive, so ${loss}`));
+    });
+
+    test('say nothing of a companion that went down with its daemon', () => {
+      expect(without('kube-apiserver.service', 'kube-apiserver-fence.service')).toEqual(
+        Array(2).fill('fail cp-1: kube-apiserver.service is inactive'),
+      );
+    });
   });
 });
 

@@ -1,0 +1,20 @@
+import { sh } from '../../base/quote.ts';
+import { stepId, type Desired } from '../../engine/step.ts';
+import { stateOf, type Context } from '../context/context.ts';
+import type { Installation } from '../steps/install.ts';
+import { isStopped, serves } from './turn.ts';
+
+/** systemd starts them whenever it starts the component's unit, and not in between. */
+export function stoppedCompanions(context: Context, { host, component, start, companions }: Installation): Desired[] {
+  if (start === undefined || !serves(context, host, start.action.name)) return [];
+  const { units } = stateOf(context, host);
+  return companions
+    .filter(({ name }) => isStopped(context, host, name) && !units[name]!.starting)
+    .map(({ name }) => ({
+      id: stepId(host.name, component.name, `companion/${name}`),
+      host: host.name,
+      summary: `start ${name}, which is ${units[name]!.active}`,
+      drift: true,
+      action: { kind: 'script', script: sh`systemctl start --no-block ${name}` },
+    }));
+}
