@@ -5,7 +5,7 @@ import type { Installation } from '../steps/install.ts';
 import { isStopped, serves } from './turn.ts';
 
 /** systemd starts them whenever it starts the component's unit, and not in between. */
-export function stoppedCompanions(context: Context, { host, component, start, companions }: Installation): Desired[] {
+export function stoppedCompanions(context: Context, { host, component, inputs, start, companions }: Installation): Desired[] {
   if (start === undefined || !serves(context, host, start.action.name)) return [];
   const { units } = stateOf(context, host);
   return companions
@@ -15,6 +15,9 @@ export function stoppedCompanions(context: Context, { host, component, start, co
       host: host.name,
       summary: `start ${name}, which is ${units[name]!.active}`,
       drift: true,
+      // Behind the host's turn: one that is bound to its daemon would start that while it is to be down.
+      lane: 'rollout',
+      after: inputs.map(({ id }) => id),
       action: { kind: 'script', script: sh`systemctl start --no-block ${name}` },
     }));
 }
