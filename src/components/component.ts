@@ -80,7 +80,7 @@ export interface Declaration {
   /** The same for whoever works on the host: what is at such a place already stays. */
   conveniences?: Readonly<Record<string, string>>;
   unit?: UnitSpec;
-  /** Where it has a unit, that one wants them, and they are to run while it does. */
+  /** They are to run while its unit does, which names them in `Wants=`; where it has none, always, and its phase starts them. */
   companions?: readonly Companion[];
   ports?: readonly PortSpec[];
   health?: HealthSpec;

@@ -111,7 +111,7 @@ export const etcd: Component = {
           owner: OWNER,
         },
       ],
-      companions: [{ name: DEFRAG_TIMER, loss: 'the database of etcd only ever grows' }],
+      companions: [{ name: DEFRAG_TIMER, loss: 'etcd never gives back the space that it no longer needs' }],
       unit: {
         name: 'etcd.service',
         path: '/usr/lib/systemd/system/etcd.service',
