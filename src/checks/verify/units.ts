@@ -49,6 +49,8 @@ interface Unit {
   id: string;
   loaded: boolean;
   active: string;
+  /** systemd is about to start it. */
+  starting: boolean;
   sub: string;
   result: string;
   restarts: number;
@@ -77,6 +79,7 @@ function properties(text: string): Unit[] {
         id: value['Id'],
         loaded: value['LoadState'] === 'loaded',
         active: value['ActiveState'] ?? 'unknown',
+        starting: Number(value['Job'] ?? 0) > 0,
         sub: value['SubState'] ?? '',
         result: value['Result'] ?? '',
         restarts: Number(value['NRestarts'] ?? 0),

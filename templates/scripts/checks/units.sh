@@ -1,7 +1,7 @@
 # Prints the properties of UNITS, waits up to PATIENCE seconds for what is still starting, and looks twice where something was restarted a moment ago: a unit in
 # a crash loop is active most of the time. Then the logs of what is not well.
 
-s_show() { systemctl show -p Id,LoadState,ActiveState,SubState,Result,NRestarts,ActiveEnterTimestampMonotonic $UNITS; }
+s_show() { systemctl show -p Id,LoadState,ActiveState,SubState,Job,Result,NRestarts,ActiveEnterTimestampMonotonic $UNITS; }
 s_end=$(($(date +%s) + $PATIENCE))
 while s_now=$(s_show); do
   case $s_now in *ActiveState=activating*|*ActiveState=deactivating*|*ActiveState=reloading*) [ "$(date +%s)" -ge "$s_end" ] || { sleep 0.2; continue; } ;; esac
