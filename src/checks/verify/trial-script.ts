@@ -81,7 +81,7 @@ export interface CallerOptions {
 export function callerScript({ namespace, own, port, pods, services, hostPort, outside, runtime, patience }: CallerOptions): string {
   const call = (words: string, address: string, more: Partial<{ port: number; until: number; path: 'who' | 'large' }> = {}): string => {
     const { port: to = 80, until = patience, path = 'who' } = more;
-    return `${sh`s_until ${words} 'HTTP 200 *' ${until} s_call ${address} ${to}`} "$s_${path}"`;
+    return `${sh`s_until ${words} ${ANSWERS[path]} ${until} s_call ${address} ${to}`} "$s_${path}"`;
   };
   const toPods = Object.entries(pods).flatMap(([name, address]) => [
     call(`pod ${name}`, address, { port, until: POD_PATIENCE }),
@@ -91,7 +91,7 @@ export function callerScript({ namespace, own, port, pods, services, hostPort, o
     ...toPods,
     ...(services.name === undefined
       ? []
-      : [sh`s_until 'dns -' 'HTTP 200 *' ${patience} s_by_name ${services.name}`, sh`s_until 'search -' '*' 0 s_search`]),
+      : [sh`s_until 'dns -' ${ANSWERS.who} ${patience} s_by_name ${services.name}`, sh`s_until 'search -' '*' 0 s_search`]),
     call('service -', services.echo),
     call('self -', services.self),
     ...(outside === undefined ? [] : [sh`s_until ${`outside ${outside}`} 'reached *' ${POD_PATIENCE} s_reach ${outside}`]),
@@ -115,6 +115,9 @@ function sideBySide(calls: readonly Shell[]): Shell {
   const all = calls.map((text, i) => `${text} &${(i + 1) % AT_ONCE === 0 ? ' wait' : ''}\n`);
   return `${HTTP_GET}${DNS_LOOKUP}${scriptOf('checks/calls', { DNS_PATIENCE })}${all.join('')}wait\n`;
 }
+
+/** Patterns of the shell for what is not asked again. A CoreDNS that has just started may answer before it has the metric that names it. */
+const ANSWERS = { who: 'HTTP 200 *zone=*', large: 'HTTP 200 *' };
 
 const AT_ONCE = 32;
 /** Seconds, more than three calls may take: on a busy host the first ones may be lost. */

@@ -1,6 +1,6 @@
 import { createSocket } from 'node:dgram';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:http';
+import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -172,10 +172,14 @@ describe('the caller of a node', () => {
     }
   });
 
-  test('calls again after a second where the first connection leads nowhere, also without patience', async () => {
+  test.each<[string, (response: ServerResponse) => unknown]>([
+    ['after a second where the first connection leads nowhere', () => {}],
+    ['where a pod that has just started does not say yet who it is', (response) => response.end()],
+  ])('calls again %s, also without patience', async (_, atFirst) => {
     let lost = 0;
-    const service = createServer((_, response) => {
+    const service = createServer((_request, response) => {
       if (lost++ >= 3) response.end('coredns_plugin_enabled{name="prometheus",zone="echo-0."} 1\n');
+      else atFirst(response);
     });
     await new Promise<void>((listening) => service.listen(0, '127.0.0.1', listening));
     try {
