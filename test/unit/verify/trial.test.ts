@@ -101,6 +101,8 @@ describe('the caller of a node', () => {
       ...options,
     });
 
+  const impatient = (script: string): string => script.replaceAll(/('HTTP 200 [^']*') \d+/g, '$1 0');
+
   /** With containerd's files of one pod, whose network is this machine's. */
   async function calls({
     http,
@@ -213,7 +215,7 @@ describe('the caller of a node', () => {
       const found = await calls({
         http: 9,
         dns: resolver.address().port,
-        script: script.replaceAll(/'HTTP 200 \*' \d+/g, "'HTTP 200 *' 0"),
+        script: impatient(script),
         search,
       });
       expect(found).toContainEqual({ kind: 'search', to: '-', ok: false, answer: 'corp.test=192.0.2.1' });
@@ -230,7 +232,7 @@ describe('the caller of a node', () => {
 
   test('has reached a name server outside that refuses', async () => {
     const script = caller({ outside: '127.0.0.1' });
-    expect(await calls({ http: 9, dns: 9, script: script.replaceAll(/'HTTP 200 \*' \d+/g, "'HTTP 200 *' 0") })).toContainEqual({
+    expect(await calls({ http: 9, dns: 9, script: impatient(script) })).toContainEqual({
       kind: 'outside',
       to: '127.0.0.1',
       ok: true,
