@@ -43,9 +43,41 @@ export interface UnitState {
   digest: string | undefined;
 }
 
+/** Whether a unit runs, as every look at one tells it. */
+export type UnitActivity = Pick<UnitState, 'loaded' | 'active' | 'starting' | 'restarts'>;
+
+const DOWN = ['inactive', 'failed'];
+
 /** Whether systemd knows the unit, and it neither runs nor is on its way up or down. */
-export const isDown = (unit: Pick<UnitState, 'loaded' | 'active'> | undefined): boolean =>
-  unit?.loaded === true && ['inactive', 'failed'].includes(unit.active);
+export const isDown = (unit: UnitActivity | undefined): boolean => unit?.loaded === true && DOWN.includes(unit.active);
+
+/** Whether the unit does not run and systemd is not about to start it, be it for lack of its file. */
+export const staysDown = (unit: UnitActivity | undefined): boolean =>
+  unit !== undefined && DOWN.includes(unit.active) && unit.starting !== true;
+
+/**
+ * Reads what `systemctl show` prints of several units, `Id` among their properties.
+ *
+ * @param more Reads what is wanted of a unit beside its activity.
+ * @returns The units by their names.
+ */
+export function readUnits<T>(text: string, more: (properties: Readonly<Record<string, string>>) => T): Record<string, UnitActivity & T> {
+  const units: Record<string, UnitActivity & T> = {};
+  for (const block of text.split(/\n\n+|\n(?=MainPID=)/)) {
+    const value = Object.fromEntries(
+      block.split('\n').map((line) => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)]),
+    );
+    if (!value['Id']) continue;
+    units[value['Id']] = {
+      loaded: value['LoadState'] === 'loaded',
+      active: value['ActiveState'] ?? 'unknown',
+      starting: value['ActiveState'] === 'activating' || Number(value['Job'] ?? 0) > 0,
+      restarts: Number(value['NRestarts'] ?? 0),
+      ...more(value),
+    };
+  }
+  return units;
+}
 
 export interface InspectRequest {
   /** Directories and files whose contents we own: listed and hashed. */
@@ -133,26 +165,13 @@ export function parseState(output: string, commands: readonly string[]): HostSta
     else files[path] = { mode, owner, sha256: hashes.get(path) ?? '' };
   }
 
-  const units: Record<string, UnitState> = {};
-  for (const block of section('units')
-    .join('\n')
-    .split(/\n\n+|\n(?=MainPID=)/)) {
-    const value = Object.fromEntries(
-      block.split('\n').map((line) => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)]),
-    );
-    if (!value['Id']) continue;
-    units[value['Id']] = {
-      loaded: value['LoadState'] === 'loaded',
-      masked: value['LoadState'] === 'masked',
-      enabled: links[`${WANTS}/${value['Id']}`] !== undefined,
-      active: value['ActiveState'] ?? 'unknown',
-      starting: value['ActiveState'] === 'activating' || Number(value['Job'] ?? 0) > 0,
-      needsReload: value['NeedDaemonReload'] === 'yes',
-      path: value['FragmentPath']?.replace(/^\/lib\//, '/usr/lib/'),
-      restarts: Number(value['NRestarts'] ?? 0),
-      digest: digests.get(`/proc/${value['MainPID']}/environ`),
-    };
-  }
+  const units = readUnits(section('units').join('\n'), (value) => ({
+    masked: value['LoadState'] === 'masked',
+    enabled: links[`${WANTS}/${value['Id']}`] !== undefined,
+    needsReload: value['NeedDaemonReload'] === 'yes',
+    path: value['FragmentPath']?.replace(/^\/lib\//, '/usr/lib/'),
+    digest: digests.get(`/proc/${value['MainPID']}/environ`),
+  }));
 
   return {
     files,

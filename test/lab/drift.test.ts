@@ -84,9 +84,9 @@ describe('drift', () => {
     await lab.ok('repair', '--yes');
   });
 
-  test('of units that only look after others is warned of, and they are started', async () => {
+  test('of units that only look after others is warned of, and they are started, also one whose file is gone', async () => {
     const companions = ['etcd-defrag.timer', 'kube-apiserver-fence.service', 'slipway-certificates.timer'];
-    await lab.on('cp-1', `systemctl stop ${companions.join(' ')}`);
+    await lab.on('cp-1', `systemctl stop ${companions.join(' ')} && rm /etc/systemd/system/etcd-defrag.timer && systemctl daemon-reload`);
     const { stdout } = await lab.slipway('status');
     for (const name of companions) expect(stdout).toContain(name);
 

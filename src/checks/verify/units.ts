@@ -2,7 +2,7 @@ import { count } from '../../base/words.ts';
 import type { Host } from '../../config/cluster.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import { unitsIn } from '../../components/declare.ts';
-import { isDown, type UnitState } from '../../engine/state.ts';
+import { readUnits, staysDown, type UnitActivity } from '../../engine/state.ts';
 import { hasLostData } from '../../view/members.ts';
 import { hintFor, lastWords, relevantLines } from './unit-log.ts';
 import {
@@ -11,7 +11,6 @@ import {
   failing,
   verdict,
   warning,
-  type CheckContext,
   type CheckResult,
   type VerifyFinding,
   type VerifyCheck,
@@ -27,73 +26,54 @@ export const units: VerifyCheck = {
   covers: () => true,
   probe: (host, context) => scriptOf('checks/units', { UNITS: declared(context, host).flatMap(unitsIn), PATIENCE: context.patience }),
   run(context) {
-    const hosts = context.cluster.hosts.filter((host) => context.seen(host) !== undefined);
-    const findings = hosts.flatMap((host) => judge(host, unitsOf(context, host), context));
-    const warnings = hosts.flatMap((host) => {
-      const { after } = parseUnits(context.seen(host)!);
-      return stoppedCompanions(context, host, (name) => after.find(({ id }) => id === name));
+    const looks = context.cluster.hosts.flatMap((host) => {
+      const output = context.seen(host);
+      return output === undefined ? [] : [{ host, ...parseUnits(output) }];
     });
-    const restarts = hosts.flatMap((host) =>
-      parseUnits(context.seen(host)!).after.flatMap(({ id, restarts: n }) => (n > 0 ? [{ host: host.name, unit: id, restarts: n }] : [])),
+    const findings = looks.flatMap(({ host, ...look }) => judge(host, unitsOf(context, host), look));
+    const warnings = looks.flatMap(({ host, after }) => stoppedCompanions(context, host, after));
+    const restarts = looks.flatMap(({ host, after }) =>
+      Object.entries(after).flatMap(([unit, { restarts: n }]) => (n > 0 ? [{ host: host.name, unit, restarts: n }] : [])),
     );
-    const total = hosts.reduce((sum, host) => sum + unitsOf(context, host).length, 0);
+    const total = looks.reduce((sum, { host }) => sum + unitsOf(context, host).length, 0);
     return verdict([...findings, ...warnings], {
-      message: `${count(total, 'unit')} on ${count(hosts.length, 'host')}`,
+      message: `${count(total, 'unit')} on ${count(looks.length, 'host')}`,
       data: { units: total, restarts },
     });
   },
   quick: (context) => fromStates(context),
 };
 
-interface Unit {
-  id: string;
-  loaded: boolean;
-  active: string;
-  /** systemd is about to start it. */
-  starting: boolean;
+interface Unit extends UnitActivity {
   sub: string;
   result: string;
-  restarts: number;
+}
+
+/** Two looks at a host's units, and the logs of those that are not well; all by their names. */
+interface Look {
+  before: Record<string, Unit>;
+  after: Record<string, Unit>;
+  logs: Record<string, string>;
 }
 
 /** The inverse of the probe. */
-function parseUnits(output: string): { before: Unit[]; after: Unit[]; logs: Record<string, string> } {
+function parseUnits(output: string): Look {
   const [, before = '', rest = ''] = /^@before\n([\s\S]*?)\n@after\n([\s\S]*)$/.exec(output.trim()) ?? [];
   const [after = '', ...logs] = rest.split(/\n@log /);
+  const read = (text: string): Record<string, Unit> =>
+    readUnits(text, (value) => ({ sub: value['SubState'] ?? '', result: value['Result'] ?? '' }));
   return {
-    before: properties(before),
-    after: properties(after),
+    before: read(before),
+    after: read(after),
     logs: Object.fromEntries(logs.map((text) => [text.slice(0, text.search(/\n|$/)), text.slice(text.search(/\n|$/) + 1)])),
   };
 }
 
-function properties(text: string): Unit[] {
-  // Which property comes first is systemd's choice, so a block ends at an empty line.
-  return text.split(/\n\n+/).flatMap((block) => {
-    const value = Object.fromEntries(
-      block.split('\n').map((line) => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)]),
-    );
-    if (!value['Id']) return [];
-    return [
-      {
-        id: value['Id'],
-        loaded: value['LoadState'] === 'loaded',
-        active: value['ActiveState'] ?? 'unknown',
-        starting: Number(value['Job'] ?? 0) > 0,
-        sub: value['SubState'] ?? '',
-        result: value['Result'] ?? '',
-        restarts: Number(value['NRestarts'] ?? 0),
-      },
-    ];
-  });
-}
-
-function judge(host: Host, names: readonly string[], context: CheckContext): VerifyFinding[] {
-  const { before, after, logs } = parseUnits(context.seen(host)!);
+function judge(host: Host, names: readonly string[], { before, after, logs }: Look): VerifyFinding[] {
   return names.flatMap((name) => {
-    const unit = after.find(({ id }) => id === name);
+    const unit = after[name];
     if (!unit?.loaded) return [failing(host.name, `${name} is not installed`, { hint: 'slipway apply installs it' })];
-    const more = unit.restarts - (before.find(({ id }) => id === name)?.restarts ?? unit.restarts);
+    const more = unit.restarts - (before[name]?.restarts ?? unit.restarts);
     const what = state(unit, more);
     if (what === undefined) return [];
     const stopped = unit.active === 'inactive' && unit.result === 'success';
@@ -108,21 +88,15 @@ function judge(host: Host, names: readonly string[], context: CheckContext): Ver
 }
 
 /** Beside a unit that is down itself they are not worth a word. */
-function stoppedCompanions(
-  context: VerifyContext,
-  host: Host,
-  stateOf: (unit: string) => Pick<UnitState, 'loaded' | 'active' | 'starting'> | undefined,
-): VerifyFinding[] {
-  return declared(context, host).flatMap(({ declaration: { unit, companions = [] } }) =>
-    unit !== undefined && stateOf(unit.name)?.active !== 'active'
-      ? []
-      : companions.flatMap(({ name, loss }) => {
-          const found = stateOf(name);
-          return isDown(found) && !found!.starting
-            ? [warning(host.name, `${name} is ${found!.active}, so ${loss}`, { hint: 'slipway repair starts it' })]
-            : [];
-        }),
-  );
+function stoppedCompanions(context: VerifyContext, host: Host, states: Readonly<Record<string, UnitActivity>>): VerifyFinding[] {
+  return declared(context, host)
+    .filter(({ declaration: { unit } }) => unit === undefined || states[unit.name]?.active === 'active')
+    .flatMap(({ declaration: { companions = [] } }) => companions)
+    .flatMap(({ name, loss }) => {
+      if (!staysDown(states[name])) return [];
+      const { loaded, active } = states[name]!;
+      return [warning(host.name, `${name} is ${loaded ? active : 'not installed'}, so ${loss}`, { hint: 'slipway repair starts it' })];
+    });
 }
 
 /** What is wrong with a unit, in words after its name; undefined: nothing. `more`: restarts between two looks. */
@@ -163,8 +137,6 @@ function fromStates(context: VerifyContext): CheckResult {
       return [failing(host.name, `${name} is ${unit.active}`, { hint: 'slipway verify shows its log' })];
     }),
   );
-  const warnings = context.cluster.hosts.flatMap((host) =>
-    stoppedCompanions(context, host, (name) => context.states[host.name]?.units[name]),
-  );
+  const warnings = context.cluster.hosts.flatMap((host) => stoppedCompanions(context, host, context.states[host.name]?.units ?? {}));
   return verdict([...findings, ...warnings], { message: `active on ${count(context.cluster.hosts.length, 'host')}` });
 }

@@ -1,23 +1,25 @@
 import { sh } from '../../base/quote.ts';
+import { staysDown } from '../../engine/state.ts';
 import { stepId, type Desired } from '../../engine/step.ts';
 import { stateOf, type Context } from '../context/context.ts';
 import type { Installation } from '../steps/install.ts';
-import { isStopped, serves } from './turn.ts';
+import { serves } from './turn.ts';
 
 /** systemd starts them whenever it starts the component's unit, and not in between. */
 export function stoppedCompanions(context: Context, { host, component, inputs, start, companions }: Installation): Desired[] {
   if (start === undefined || !serves(context, host, start.action.name)) return [];
   const { units } = stateOf(context, host);
   return companions
-    .filter(({ name }) => isStopped(context, host, name) && !units[name]!.starting)
-    .map(({ name }) => ({
+    .filter(({ name }) => staysDown(units[name]))
+    .map(({ name }) => ({ name, ...units[name]! }))
+    .map(({ name, loaded, active }) => ({
       id: stepId(host.name, component.name, `companion/${name}`),
       host: host.name,
-      summary: `start ${name}, which is ${units[name]!.active}`,
+      summary: `start ${name}, which is ${active}`,
       drift: true,
       // Behind the host's turn: one that is bound to its daemon would start that while it is to be down.
       lane: 'rollout',
       after: inputs.map(({ id }) => id),
-      action: { kind: 'script', script: sh`systemctl start --no-block ${name}` },
+      action: { kind: 'script', script: `${loaded ? '' : 'systemctl daemon-reload\n'}${sh`systemctl start --no-block ${name}`}` },
     }));
 }
