@@ -14,8 +14,9 @@ import { installedLab } from '../helpers/installed-lab.ts';
 import { losePower, slipwayIn, testLab, type TestLab } from '../helpers/lab.ts';
 
 const hosts = ['cp-1', 'cp-2', 'cp-3', 'w-1'];
-/** When every unit of ours was started. */
-const STARTED = "systemctl show -p Id,ActiveEnterTimestampMonotonic 'kube*' 'etcd.service' 'flanneld*' 'slipway*' containerd.service";
+/** When every unit of ours was started, a line for each: systemd has no order for those that a pattern finds. */
+const STARTED = `systemctl show -p Id,ActiveEnterTimestampMonotonic 'kube*' 'etcd.service' 'flanneld*' 'slipway*' containerd.service |
+  awk -v RS= '{ print $1, $2 }' | sort`;
 
 describe('the certificates of a cluster', () => {
   let lab: TestLab;

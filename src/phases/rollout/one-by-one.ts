@@ -163,7 +163,7 @@ function withApiServer(context: Context, host: Host, step: UnitStep): UnitStep {
 }
 
 /**
- * Without a leader etcd answers nobody for as long as an election takes; handed over, it is away for a few milliseconds. A member that does not take it
+ * Without a leader etcd answers nobody for as long as an election takes; handed over, it drops the writes of a few milliseconds. A member that does not take it
  * is no reason to stop: then there is an election. `heirs`: whom to ask, in this order; who has had his turn already keeps it, and the last in turn keeps
  * it longest.
  *
