@@ -3,7 +3,7 @@ import { LOCAL_BACKUPS } from '../config/schema.ts';
 import type { BackupSchedule, Bucket, Cluster } from '../config/cluster.ts';
 import type { Component, FileSpec, PackageUse } from './component.ts';
 import { ETCDCTL_AT_URL, SNAPSHOT_SCRIPT } from './etcd.ts';
-import { startTimer } from './timer.ts';
+import { startTimer } from './systemd.ts';
 import { BIN, isEtcdMember, UNITS } from './topology.ts';
 
 export const DIRECTORY = '/etc/slipway/backup';

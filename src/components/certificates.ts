@@ -1,7 +1,7 @@
 import { sh } from '../base/quote.ts';
 import type { Component } from './component.ts';
 import { MEMBER_PKI } from './etcd.ts';
-import { startTimer } from './timer.ts';
+import { startTimer } from './systemd.ts';
 import { isControlPlane, isServer, KUBECTL, PKI, UNITS } from './topology.ts';
 
 const DIRECTORY = '/etc/slipway/certificates';

@@ -60,6 +60,9 @@ const FENCE = { script: `${TOOLS}/fence`, unit: 'kube-apiserver-fence.service' }
 /** For the requests in flight, when the load balancers have noticed that it ends. */
 const DRAIN_SECONDS = 26;
 
+/** Shell text that ends it at once, if it runs: without notice to its clients, and without waiting for an etcd that is gone. */
+export const KILL_API_SERVER = 'systemctl kill --signal=KILL kube-apiserver.service 2>/dev/null || :';
+
 export const kubeApiserver: Component = {
   name: 'kube-apiserver',
   summary: 'The cluster’s API; the only client of etcd.',

@@ -70,10 +70,13 @@ export const path = text((v) => {
 
 export const port = z.int().min(1).max(65_535);
 
+/** With or without the brackets that it has in a URL. */
+const looksIPv6 = (value: string): boolean => isIPv6(value.replaceAll(/[[\]]/g, ''));
+
 export const jump = text(
   (v) => {
     if (syntax.parseJump(v) !== undefined) return undefined;
-    if (isIPv6(v.replaceAll(/[[\]]/g, '')) || /\[.*:.*\]/.test(v)) return IPV6;
+    if (looksIPv6(v) || /\[.*:.*\]/.test(v)) return IPV6;
     return { complaint: 'is not a jump host', suggestion: v.includes(',') ? 'a list: [first, second]' : '[user@]host[:port]' };
   },
   { examples: ['admin@bastion.example.com:22'] },
@@ -84,7 +87,7 @@ export const hostOrAddress = text((v) => hostFault(v, false), { examples: ['api.
 
 function hostFault(value: string, isSshAddress: boolean): Fault | undefined {
   if (value === '') return { complaint: 'is empty' };
-  if (isIPv6(value.replaceAll(/[[\]]/g, ''))) return IPV6;
+  if (looksIPv6(value)) return IPV6;
   if (isIPv4(value)) return addressFault(value, isSshAddress);
   const [, user, host, portText] = /^(?:([^@\s/]+)@)?([^@:\s/]+)(?::(\d+))?$/.exec(value) ?? [];
   if (host !== undefined && (user !== undefined || portText !== undefined)) {
@@ -164,7 +167,7 @@ export const percentage = text(
 export const nameServer = text(
   (v) => {
     const [, address = v, port] = /^([\d.]+):(\d+)$/.exec(v) ?? [];
-    if (isIPv6(address.replaceAll(/[[\]]/g, ''))) return IPV6;
+    if (looksIPv6(address)) return IPV6;
     if (!isIPv4(address))
       return { complaint: 'is not the address of a name server', suggestion: 'an IPv4 address, such as 10.0.0.53 or 10.0.0.53:5353' };
     if (port !== undefined && (Number(port) < 1 || Number(port) > 65_535)) return { complaint: 'has no valid port' };

@@ -63,7 +63,7 @@ export const staysDown = (unit: UnitActivity | undefined): boolean =>
  */
 export function readUnits<T>(text: string, more: (properties: Readonly<Record<string, string>>) => T): Record<string, UnitActivity & T> {
   const units: Record<string, UnitActivity & T> = {};
-  for (const block of text.split(/\n\n+|\n(?=MainPID=)/)) {
+  for (const block of text.split('\n\n')) {
     const value = Object.fromEntries(
       block.split('\n').map((line) => [line.slice(0, line.indexOf('=')), line.slice(line.indexOf('=') + 1)]),
     );

@@ -3,6 +3,7 @@ import { SlipwayError } from '../base/errors.ts';
 import { quote, sh } from '../base/quote.ts';
 import { list } from '../base/words.ts';
 import { bootstrapEnvironment, DATA, etcd as component, ETCDCTL, etcdctlAt, HAS_SERVED, LOCAL_ETCDCTL } from '../components/etcd.ts';
+import { KILL_API_SERVER } from '../components/kube-apiserver.ts';
 import { etcdMembers, isEtcdMember } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
@@ -163,7 +164,7 @@ const forgetMembership = (host: Host): Desired => ({
   action: {
     kind: 'script',
     script: `systemctl stop etcd.service
-systemctl kill --signal=KILL kube-apiserver.service 2>/dev/null || :
+${KILL_API_SERVER}
 rm -rf ${DATA}/member ${HAS_SERVED}`,
   },
 });

@@ -1,10 +1,8 @@
+import { KILL_API_SERVER } from '../../components/kube-apiserver.ts';
 import type { Phase } from '../../engine/phase.ts';
 import type { Context } from '../context/context.ts';
 import { resetting } from './ours.ts';
 import { endContainers, stopUnits } from './scripts.ts';
-
-/** Nobody is left whom an API server should warn before it ends. */
-const ENDS_AT_ONCE = 'systemctl kill --signal=KILL kube-apiserver.service 2>/dev/null || :';
 
 export const stop: Phase<Context> = {
   id: 'stop',
@@ -12,7 +10,8 @@ export const stop: Phase<Context> = {
   summary: 'Stops and disables the units, ends what is left of pods, and unmounts their volumes.',
   plan: (context) => [
     ...resetting('units', 'stop and disable every unit of the cluster', ({ limit }) =>
-      limit === undefined ? `${ENDS_AT_ONCE}${stopUnits}` : stopUnits,
+      // With the whole cluster, nobody is left whom an API server should warn.
+      limit === undefined ? `${KILL_API_SERVER}${stopUnits}` : stopUnits,
     )(context),
     ...resetting('containers', 'end all pods', () => endContainers)(context),
   ],

@@ -1,4 +1,5 @@
 import { sh } from '../../base/quote.ts';
+import { loadUnits } from '../../components/systemd.ts';
 import { staysDown } from '../../engine/state.ts';
 import { stepId, type Desired } from '../../engine/step.ts';
 import { stateOf, type Context } from '../context/context.ts';
@@ -11,15 +12,14 @@ export function stoppedCompanions(context: Context, { host, component, inputs, s
   const { units } = stateOf(context, host);
   return companions
     .filter(({ name }) => staysDown(units[name]))
-    .map(({ name }) => ({ name, ...units[name]! }))
-    .map(({ name, loaded, active }) => ({
+    .map(({ name }) => ({
       id: stepId(host.name, component.name, `companion/${name}`),
       host: host.name,
-      summary: `start ${name}, which is ${active}`,
+      summary: `start ${name}, which is ${units[name]!.active}`,
       drift: true,
       // Behind the host's turn: one that is bound to its daemon would start that while it is to be down.
       lane: 'rollout',
       after: inputs.map(({ id }) => id),
-      action: { kind: 'script', script: `${loaded ? '' : 'systemctl daemon-reload\n'}${sh`systemctl start --no-block ${name}`}` },
+      action: { kind: 'script', script: `${loadUnits(name)}\n${sh`systemctl start --no-block ${name}`}` },
     }));
 }
