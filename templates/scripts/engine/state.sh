@@ -16,13 +16,25 @@ find -H "$OPT" -mindepth 3 -maxdepth 3 -type f ! -name .manifest -user root -per
   \( -perm -0111 -o -name '*.tar' -o -name SHA256SUMS \) -printf '%P %s %T@\n' 2>/dev/null
 echo '@manifest'
 awk '{ print FILENAME, $0 }' "$OPT"/*/*/.manifest 2>/dev/null
-echo '@units'
-s_units=$(systemctl show -p Id,LoadState,ActiveState,Job,MainPID,NRestarts,NeedDaemonReload,FragmentPath $UNITS 2>/dev/null)
-printf '%s\n' "$s_units"
-echo '@digests'
-set --
-for s_u in $s_units; do case $s_u in MainPID=[1-9]*) set -- "$@" "/proc/${s_u#*=}/environ" ;; esac; done
-[ $# -gt 0 ] && grep -aozHs 'SLIPWAY_INPUTS=[0-9a-f]*' "$@" | tr '\0' '\n'
+# A unit's settings are read from its process. While it is restarted, that may have ended, or still be systemd setting up a sandbox, though the unit is
+# called active (systemd.service(5), Type=simple): it would seem to have other settings, and be restarted for nothing. Then systemd is asked again, for 2 s.
+# shellcheck disable=SC3013 # -ef is in every shell that is somebody's /bin/sh
+s_programs_run() {
+  for s_f in "$@"; do
+    s_f=${s_f%/*}/exe
+    if [ ! -e "$s_f" ] || [ "$s_f" -ef /proc/1/exe ] || [ "$s_f" -ef /usr/lib/systemd/systemd-executor ]; then return 1; fi
+  done
+}
+s_read_units() {
+  s_units=$(systemctl show -p Id,LoadState,ActiveState,Job,MainPID,NRestarts,NeedDaemonReload,FragmentPath $UNITS 2>/dev/null) s_digests=
+  for s_u in $s_units; do case $s_u in MainPID=[1-9]*) set -- "$@" "/proc/${s_u#*=}/environ" ;; esac; done
+  s_programs_run "$@" && s_ran=true || s_ran=false
+  [ $# = 0 ] || s_digests=$(grep -aozHs 'SLIPWAY_INPUTS=[0-9a-f]*' "$@" | tr '\0' '\n')
+  $s_ran && s_programs_run "$@"
+}
+s_tries=20
+until s_read_units || [ $((s_tries -= 1)) = 0 ]; do sleep 0.1; done
+printf '%s\n' '@units' "$s_units" '@digests' "$s_digests"
 echo '@record'
 cat "$RECORD" 2>/dev/null
 echo '@users'
