@@ -18,7 +18,6 @@ echo '@manifest'
 awk '{ print FILENAME, $0 }' "$OPT"/*/*/.manifest 2>/dev/null
 # A unit's settings are read from its process. While it is restarted, that may have ended, or still be systemd setting up a sandbox, though the unit is
 # called active (systemd.service(5), Type=simple): it would seem to have other settings, and be restarted for nothing. Then systemd is asked again, for 2 s.
-# shellcheck disable=SC3013 # -ef is in every shell that is somebody's /bin/sh
 s_programs_run() {
   for s_f in "$@"; do
     s_f=${s_f%/*}/exe

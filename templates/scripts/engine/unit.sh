@@ -9,7 +9,6 @@
 # a wait of its own. What runs with the wanted settings already is left running, so that a repeated step disturbs nothing. Clients that run are
 # restarted with it: of jobs for several units, systemd takes the stops in reverse order, and each start after those of what it is ordered after.
 # In a change, what is restarted is listed for the way back (see change.sh).
-# shellcheck disable=SC3013 # -ef is in every shell that is somebody's /bin/sh
 
 s_unit() {
   s_name=$1 s_file=$2; shift 2

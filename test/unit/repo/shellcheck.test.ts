@@ -24,6 +24,7 @@ const meant: Readonly<Record<string, string>> = {
   SC2174: 'directories above have their modes',
   SC2209: 'values that are called like commands',
   SC2254: 'patterns that the caller gives',
+  SC3013: '-ef is in every shell that is somebody’s /bin/sh',
 };
 
 /** The files of hosts that are scripts, for a cluster with these settings. */
