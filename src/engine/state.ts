@@ -118,6 +118,9 @@ const KEEP_LINES: Shell = `awk '{ line[NR] = $0 } END { for (i = 1; i <= NR; i++
 /** The same for a few lines, without a process of its own. */
 const FEW_LINES: Shell = `while IFS= read -r s_line || [ -n "$s_line" ]; do printf ' %s\\n' "$s_line"; done`;
 
+/** The shell function `s_runs_program PID`, for who reads the main process of a unit. */
+export const RUNS_PROGRAM = scriptOf('engine/program');
+
 const probing = (name: string, text: Shell, lines: Shell): Shell =>
   `printf '@probe %s\\n' ${quote(name)}\n( ${text}\n) 2>/dev/null </dev/null | ${lines}`;
 
@@ -139,7 +142,9 @@ export function inspectScript(request: InspectRequest, before: Shell = ''): stri
     OPT,
     RECORD,
   });
-  const looks = [before, `${state}\n${probes.join('\n')}`].filter((text) => text !== '').map((text) => `(\n${text}\n) </dev/null`);
+  const looks = [before, `${RUNS_PROGRAM}${state}\n${probes.join('\n')}`]
+    .filter((text) => text !== '')
+    .map((text) => `(\n${text}\n) </dev/null`);
   const [last, ...earlier] = [...looks, ...questions].toReversed();
   const pipeline: Shell = [`{ ${last}\n}`, ...earlier.map((text) => `{ ${text}\ncat; }`)].join(' |\n');
   return `${pipeline}\necho '@end'\n`;

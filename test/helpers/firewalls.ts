@@ -2,7 +2,6 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
-import { inspectScript, parseState } from '../../src/engine/state.ts';
 import { difference, FINGERPRINT } from './fingerprint.ts';
 import { well } from './installed-lab.ts';
 import { testLab, type TestLab } from './lab.ts';
@@ -71,24 +70,6 @@ export function firewallTests(name: string, release: string, roles: Readonly<Rec
     await lab.everywhere('until [ -z "$(systemctl show -P Job kube-proxy)" ]; do sleep 0.2; done');
     expect((await lab.ok('plan')).stdout).toContain('Nothing to change');
     await lab.ok('verify');
-  });
-
-  test('a kube-proxy that was restarted a moment ago has the settings that it had', async () => {
-    const unit = 'kube-proxy.service';
-    const look = inspectScript({
-      roots: ['/etc/hostname'],
-      directories: ['/etc'],
-      units: [unit],
-      users: [],
-      sysctls: [],
-      probes: {},
-      questions: {},
-    });
-    const digestAfter = async (script: string): Promise<string | undefined> =>
-      parseState(await lab.on('w-1', `${script}\nset +e\n${look}`), []).units[unit]?.digest;
-    const digest = await digestAfter('');
-    expect(digest).toBeDefined();
-    expect(await digestAfter(`systemctl restart ${unit}`)).toBe(digest);
   });
 
   test('let it through after all hosts lost their power', async () => {

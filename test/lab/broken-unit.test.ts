@@ -1,6 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { inspectScript, parseState } from '../../src/engine/state.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 
 describe('an apply whose unit does not come up', () => {
@@ -30,5 +31,41 @@ describe('an apply whose unit does not come up', () => {
     await writeFile(join(lab.directory, 'cluster.yaml'), text);
     await lab.ok('apply', '--yes');
     expect((await lab.slipway('plan', '--detailed-exitcode')).exitCode).toBe(0);
+  });
+
+  describe('a unit that systemd calls active, and whose program has not begun', () => {
+    test('has the settings that it had a moment ago', async () => {
+      const unit = 'kube-proxy.service';
+      const look = inspectScript({
+        roots: ['/etc/hostname'],
+        directories: ['/etc'],
+        units: [unit],
+        users: [],
+        sysctls: [],
+        probes: {},
+        questions: {},
+      });
+      const digestAfter = async (script: string): Promise<string | undefined> =>
+        parseState(await lab.on('cp-1', `${script}\nset +e\n${look}`), []).units[unit]?.digest;
+      const digest = await digestAfter('');
+      expect(digest).toBeDefined();
+      expect(await digestAfter(`systemctl restart ${unit}`)).toBe(digest);
+    });
+
+    test('still keeps what the cluster was made with from being changed', async () => {
+      // systemd opens standard input in the process that is to become the program, and nobody writes to this one.
+      await lab.on(
+        'cp-1',
+        `mkfifo /run/silent
+        mkdir /run/systemd/system/kube-controller-manager.service.d
+        printf '[Service]\\nExecStartPre=\\nStandardInput=file:/run/silent\\n' >/run/systemd/system/kube-controller-manager.service.d/held.conf
+        systemctl daemon-reload
+        systemctl restart kube-controller-manager`,
+      );
+      await writeFile(join(lab.directory, 'cluster.yaml'), `${text}  network: { podCidr: 10.200.0.0/16 }\n`);
+      const { exitCode, stderr } = await lab.slipway('plan');
+      expect(stderr).toContain('network.podCidr is 10.200.0.0/16, and the cluster was made with 10.244.0.0/16');
+      expect(exitCode).toBe(5);
+    });
   });
 });

@@ -1,5 +1,5 @@
-# Prints what of a host a plan is compared with, as sections of lines. It does not exit, read standard input or change anything. Hashing covers
-# configuration only: binaries are recognised by the size and time recorded when they were verified, and by their modes.
+# Behind program.sh: prints what of a host a plan is compared with, as sections of lines. It does not exit, read standard input or change anything. Hashing
+# covers configuration only: binaries are recognised by the size and time recorded when they were verified, and by their modes.
 #
 # ROOTS are the directories and files whose contents we own; DIRECTORIES are looked at, but not into; UNITS and SYSCTLS (with slashes) are told of.
 # USERS are asked for by name, with their groups: a directory service lists none of its own, or thousands.
@@ -16,20 +16,15 @@ find -H "$OPT" -mindepth 3 -maxdepth 3 -type f ! -name .manifest -user root -per
   \( -perm -0111 -o -name '*.tar' -o -name SHA256SUMS \) -printf '%P %s %T@\n' 2>/dev/null
 echo '@manifest'
 awk '{ print FILENAME, $0 }' "$OPT"/*/*/.manifest 2>/dev/null
-# A unit's settings are read from its process. While it is restarted, that may have ended, or still be systemd setting up a sandbox, though the unit is
-# called active (systemd.service(5), Type=simple): it would seem to have other settings, and be restarted for nothing. Then systemd is asked again, for 2 s.
-s_programs_run() {
-  for s_f in "$@"; do
-    s_f=${s_f%/*}/exe
-    if [ ! -e "$s_f" ] || [ "$s_f" -ef /proc/1/exe ] || [ "$s_f" -ef /usr/lib/systemd/systemd-executor ]; then return 1; fi
-  done
-}
+# A unit's settings are read from its process. One that is not its program would seem to have other settings, and be restarted for nothing: then systemd is
+# asked again, for 2 s.
+s_programs_run() { for s_p in $s_pids; do s_runs_program "$s_p" || return 1; done; }
 s_read_units() {
-  s_units=$(systemctl show -p Id,LoadState,ActiveState,Job,MainPID,NRestarts,NeedDaemonReload,FragmentPath $UNITS 2>/dev/null) s_digests=
-  for s_u in $s_units; do case $s_u in MainPID=[1-9]*) set -- "$@" "/proc/${s_u#*=}/environ" ;; esac; done
-  s_programs_run "$@" && s_ran=true || s_ran=false
+  s_units=$(systemctl show -p Id,LoadState,ActiveState,Job,MainPID,NRestarts,NeedDaemonReload,FragmentPath $UNITS 2>/dev/null) s_pids='' s_digests=''
+  for s_u in $s_units; do case $s_u in MainPID=[1-9]*) s_pids="$s_pids ${s_u#*=}" && set -- "$@" "/proc/${s_u#*=}/environ" ;; esac; done
+  s_programs_run && s_ran=true || s_ran=false
   [ $# = 0 ] || s_digests=$(grep -aozHs 'SLIPWAY_INPUTS=[0-9a-f]*' "$@" | tr '\0' '\n')
-  $s_ran && s_programs_run "$@"
+  $s_ran && s_programs_run
 }
 s_tries=20
 until s_read_units || [ $((s_tries -= 1)) = 0 ]; do sleep 0.1; done

@@ -2,11 +2,19 @@
 # started with. A process says it of itself: /proc has its program and its command line, whatever files were changed since. BIN has our programs.
 # Prints `endpoint HOST` for where the kubelet is sent to reach the API, `domain NAME` for its cluster domain, and `api-age SECONDS` for how long its API server runs.
 #
-# What runs is asked about together: a process for each daemon and question took longer than everything else that a host is asked.
+# What runs is asked about together: a process for each daemon and question took longer than everything else that a host is asked. For a daemon that is
+# being restarted its files speak, as for one that is stopped: one that said nothing would be held against no guard. Stands behind engine/program.sh.
 
 sed -n 's#^ *server: "\{0,1\}https://\([^:"]*\).*#endpoint \1#p' /etc/kubernetes/kubelet.conf 2>/dev/null
 sed -n 's#^clusterDomain: "\{0,1\}\([^"]*\).*#domain \1#p' /var/lib/kubelet/config.yaml 2>/dev/null
-s_units='' s_programs='' s_lines='' s_told='' s_id='' s_pid=''
+s_version_of() { s_in_path="s#.*/$1/\([0-9][0-9A-Za-z.+-]*\)/$1.*#runs $1 \1#p"; }
+s_to_be_started() {
+  [ -L "$BIN/$1" ] || [ -e "/etc/systemd/system/$1.service" ] || [ -e "/usr/lib/systemd/system/$1.service" ] || return 0
+  s_version_of "$1"
+  readlink "$BIN/$1" | sed -n "$s_in_path"
+  cat "/etc/systemd/system/$1.service" "/usr/lib/systemd/system/$1.service" 2>/dev/null | sed -nE "s/^ *//; s/ *\\\\$//; s/\"//g; s#^--($FLAGS)=(.*)#flag $1 \1=\2#p"
+}
+s_units='' s_asked='' s_programs='' s_lines='' s_told='' s_id='' s_pid=''
 for s_d in $DAEMONS; do s_units="$s_units $s_d.service"; done
 while IFS='=' read -r s_key s_value; do
   case $s_key in
@@ -14,17 +22,16 @@ while IFS='=' read -r s_key s_value; do
     MainPID) s_pid=$s_value ;;
   esac
   [ -n "$s_id" ] && [ -n "$s_pid" ] || continue
-  s_version="s#.*/$s_id/\([0-9][0-9A-Za-z.+-]*\)/$s_id.*#runs $s_id \1#p"
-  if [ "$s_pid" != 0 ]; then
-    s_programs="$s_programs /proc/$s_pid/exe" s_lines="$s_lines /proc/$s_pid/cmdline"
-    # The 22nd word is its start, in hundredths of a second since the boot: proc_pid_stat(5).
-    [ "$s_id" != kube-apiserver ] || awk 'NR == 1 { up = $1 } NR == 2 { printf "api-age %d\n", up - $22 / 100 }' /proc/uptime "/proc/$s_pid/stat"
+  # The 22nd word is its start, in hundredths of a second since the boot: proc_pid_stat(5).
+  [ "$s_id" != kube-apiserver ] || [ "$s_pid" = 0 ] || awk 'NR == 1 { up = $1 } NR == 2 { printf "api-age %d\n", up - $22 / 100 }' /proc/uptime "/proc/$s_pid/stat"
+  if s_runs_program "$s_pid"; then
+    s_asked="$s_asked $s_id:$s_pid" s_programs="$s_programs /proc/$s_pid/exe" s_lines="$s_lines /proc/$s_pid/cmdline"
+    s_version_of "$s_id"
     s_told="$s_told
-\#^/proc/$s_pid/exe #$s_version
+\#^/proc/$s_pid/exe #$s_in_path
 s#^/proc/$s_pid/cmdline:--#flag $s_id #p"
-  elif [ -L "$BIN/$s_id" ] || [ -e "/etc/systemd/system/$s_id.service" ] || [ -e "/usr/lib/systemd/system/$s_id.service" ]; then
-    readlink "$BIN/$s_id" | sed -n "$s_version"
-    cat "/etc/systemd/system/$s_id.service" "/usr/lib/systemd/system/$s_id.service" 2>/dev/null | sed -nE "s/^ *//; s/ *\\\\$//; s/\"//g; s#^--($FLAGS)=(.*)#flag $s_id \1=\2#p"
+  else
+    s_to_be_started "$s_id"
   fi
   s_id='' s_pid=''
 done <<END
@@ -34,3 +41,4 @@ END
   find $s_programs -maxdepth 0 -printf '%p %l\n'
   grep -azosHE -e "^--($FLAGS)=.*" $s_lines | tr '\0' '\n'
 } | sed -n "$s_told"
+for s_a in $s_asked; do s_runs_program "${s_a#*:}" || s_to_be_started "${s_a%:*}"; done
