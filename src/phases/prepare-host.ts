@@ -1,11 +1,12 @@
 import { sh } from '../base/quote.ts';
 import { declarations } from '../components/declare.ts';
 import { FORMER_SYSCTL_FILE, kernelModules, node } from '../components/node.ts';
-import { isNode } from '../components/topology.ts';
+import { isEtcdMember, isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { VAR } from '../engine/state.ts';
 import { stepId, type Desired } from '../engine/step.ts';
+import { MADE_WITH, madeWithText } from '../view/fixed.ts';
 import { artefactNames, artefactVersion } from './deliver-artifacts.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { stopForeign } from './foreign/units.ts';
@@ -22,6 +23,7 @@ export const prepareHost: Phase<Context> = {
     ...stepsOf(install(context, node)),
     ...recordIdentity(context),
     ...recordRotations(context),
+    ...recordFixedFields(context),
   ],
 };
 
@@ -51,6 +53,18 @@ function record(context: Context, host: Host): Desired[] {
       },
     },
   ];
+}
+
+function recordFixedFields(context: Context): Desired[] {
+  const text = madeWithText(context);
+  return plannedHosts(context)
+    .filter(isEtcdMember)
+    .map(({ name }) => ({
+      id: stepId(name, 'prepare-host', 'made-with'),
+      host: name,
+      summary: `record what is fixed for the life of the cluster in ${MADE_WITH}`,
+      action: { kind: 'file', path: MADE_WITH, mode: '0644', owner: 'root:root', content: { text } },
+    }));
 }
 
 /** What a Slipway before this one wrote, and this one writes under another name. */

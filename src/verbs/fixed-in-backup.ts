@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { SlipwayError } from '../base/errors.ts';
 import type { Cluster } from '../config/cluster.ts';
 import { parseCluster } from '../config/parse.ts';
-import { valuesIn, type Values } from './guards/fixed-fields.ts';
+import { valuesIn, type Values } from '../view/fixed.ts';
 
 /** In a backup: what `fixedValues` were when it was made. */
 export const FIXED_VALUES = 'fixed.json';

@@ -68,4 +68,22 @@ describe('an apply whose unit does not come up', () => {
       expect(exitCode).toBe(5);
     });
   });
+
+  test('a control plane that has lost its units does not make the cluster forget what it was made with', async () => {
+    await lab.on(
+      'cp-1',
+      `for unit in kube-controller-manager kube-apiserver; do
+        file=$(systemctl show -P FragmentPath $unit)
+        systemctl kill --signal KILL $unit
+        systemctl stop $unit
+        rm "$file"
+      done
+      systemctl daemon-reload`,
+    );
+    await writeFile(join(lab.directory, 'cluster.yaml'), `${text}  network: { podCidr: 10.200.0.0/16, serviceCidr: 10.97.0.0/16 }\n`);
+    const { exitCode, stderr } = await lab.slipway('plan');
+    expect(stderr).toContain('was made with 10.244.0.0/16 (/var/lib/slipway/made-with on cp-1)');
+    expect(stderr).toContain('was made with 10.96.0.0/16 (/var/lib/slipway/made-with on cp-1)');
+    expect(exitCode).toBe(5);
+  });
 });

@@ -34,6 +34,7 @@ import { IDENTITY_PROBE } from '../../view/kubelet-identity.ts';
 import { MEMBERS_PROBE, membersFrom } from '../../view/members.ts';
 import { NODES_PROBE, nodesFrom, outputTimesOf } from '../../view/nodes.ts';
 import { OURS_PROBE } from '../reset/scripts.ts';
+import { MADE_WITH, MADE_WITH_PROBE } from '../../view/fixed.ts';
 import { RUNNING_PROBE } from '../../view/running.ts';
 import { UPGRADES_PROBE } from '../../view/upgrades.ts';
 import { IMAGES_PROBE } from '../runtime.ts';
@@ -341,7 +342,7 @@ export const ownedUnits = ownedRoots()
   .map((path) => basename(path));
 
 const inspectRequest: InspectRequest = {
-  roots: [...ownedRoots(), BIN, CNI_PLUGINS, `${VAR}/state.json`, ...identityFiles],
+  roots: [...ownedRoots(), BIN, CNI_PLUGINS, `${VAR}/state.json`, MADE_WITH, ...identityFiles],
   directories: [...new Set(components.flatMap(({ sharedPaths = [] }) => sharedPaths))],
   units: ownedUnits,
   users: [ETCD_USER],
@@ -351,6 +352,7 @@ const inspectRequest: InspectRequest = {
     ENDPOINT_PROBE,
     OURS_PROBE,
     RUNNING_PROBE,
+    MADE_WITH_PROBE,
     UPGRADES_PROBE,
     IDENTITY_PROBE,
     STAGES_PROBE,

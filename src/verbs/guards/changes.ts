@@ -9,14 +9,14 @@ import { nodesOfOtherBackends } from '../../phases/nodes.ts';
 import { afterwards, memberOf } from '../../phases/remove/removal.ts';
 import { changesMinor } from '../../phases/rollout/away.ts';
 import { isLoaded } from '../../phases/rollout/turn.ts';
+import { FIXED_FIELDS, witnessesOf } from '../../view/fixed.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { versionsRunning } from '../../view/upgrades.ts';
 import { runningOn, versionsOf } from '../../view/running.ts';
-import { fieldChanges } from './fixed-fields.ts';
 
 /**
  * Refuses what apply must not change on a cluster that runs, all of it at once: its version, what is fixed for its life, and a
- * control plane that would only become a worker, names of nodes and addresses of etcd's members; and what would cut the pod network for a while, unless that was accepted. The running processes are believed, not our records.
+ * control plane that would only become a worker, names of nodes and addresses of etcd's members; and what would cut the pod network for a while, unless that was accepted. The running processes are believed before our records.
  *
  * @throws SlipwayError VERSION_FIXED, FIELD_FIXED, ROLE_CHANGED, NODE_RENAMED, HOST_CLONED, MEMBER_MOVED, ENDPOINT_IN_USE, BACKEND_SPLIT, OUTAGE_NOT_ACCEPTED (refused).
  */
@@ -103,6 +103,24 @@ function wayOut({ version, wanted, mixed }: { version: string; wanted: string; m
   if (mixed)
     return `an upgrade did not come to its end: slipway upgrade --to ${version} goes on with it, slipway upgrade --rollback takes it back`;
   return `write version: ${version} to the cluster file; slipway upgrade --rollback takes a cluster back to what it had before its last upgrade`;
+}
+
+function fieldChanges(context: Context): SlipwayError[] {
+  return FIXED_FIELDS.flatMap((fixed) => {
+    const wanted = fixed.wanted(context.cluster);
+    const other = witnessesOf(context, fixed).find(({ value }) => value !== wanted);
+    if (!other) return [];
+    const { value, source, host } = other;
+    return new SlipwayError(
+      `${fixed.field} is ${wanted}, and the cluster was made with ${value} (${source ? `${source} on ` : ''}${host})`,
+      {
+        code: 'FIELD_FIXED',
+        category: 'refused',
+        where: { host },
+        hint: `write ${value} again: it cannot be changed while the cluster lives, because ${fixed.why}`,
+      },
+    );
+  });
 }
 
 /** A node has its name for life: it stands in its certificates, in the API, and in etcd. */

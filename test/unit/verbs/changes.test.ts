@@ -2,11 +2,11 @@ import { describe, expect, test } from '@jest/globals';
 import { isSlipwayError, type SlipwayErrors } from '../../../src/base/errors.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
+import { fixedValues, MADE_WITH, MADE_WITH_PROBE, madeWithText } from '../../../src/view/fixed.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
 import { refuseChanges, refuseMistaken, refuseMistakenServer } from '../../../src/verbs/guards/changes.ts';
-import { fixedValues } from '../../../src/verbs/guards/fixed-fields.ts';
 import { strayWarnings } from '../../../src/verbs/guards/strays.ts';
 import { contextOf } from '../phases/context.ts';
 
@@ -163,6 +163,53 @@ describe('what a running cluster cannot change', () => {
     expect(fixedValues(contextOf())).toEqual(made);
     const inEtcd = running(contextOf(), (text) => text.replaceAll('kube-subnet-mgr=true', 'etcd-prefix=/coreos.com/network'));
     expect(fixedValues(inEtcd)).toEqual({ ...made, 'network.flannel.store': 'etcd' });
+  });
+
+  test('a worker has no say in it, though it is the first host of the file', () => {
+    const workerFirst = contextOf('', (cluster) => ({ ...cluster, hosts: cluster.hosts.toReversed() }));
+    const lies = 'flag kube-controller-manager cluster-cidr=10.6.0.0/16\nflag etcd data-dir=/srv\nflag flanneld etcd-prefix=/x';
+    const lied = running(workerFirst, (text, host) => (host === 'w-1' ? lies : text));
+    expect(refusals(lied)).toEqual([]);
+    expect(fixedValues(lied)).toEqual(fixedValues(contextOf()));
+  });
+
+  describe('where no daemon tells', () => {
+    const record = madeWithText(contextOf());
+    const recorded = (spec: string, { members = 'data', text = record } = {}): Context => ({
+      ...contextOf(spec),
+      states: { 'cp-1': { ...emptyState, probes: { [MEMBERS_PROBE.name]: members, [MADE_WITH_PROBE.name]: text } } },
+    });
+    const POD_CIDR = '  network: { podCidr: 10.200.0.0/16 }';
+
+    test.each([
+      [POD_CIDR, '10.244.0.0/16'],
+      ['  network: { nodeCidrMaskSize: 25 }', '24'],
+      ['  network: { serviceCidr: 10.97.0.0/16 }', '10.96.0.0/16'],
+      ['  network: { clusterDomain: k8s.internal }', 'cluster.local'],
+      ['  network: { flannel: { store: etcd } }', 'kubernetes'],
+      ['  components: { kube-apiserver: { args: { service-account-issuer: "https://tokens.example" } } }', 'the default'],
+    ])('the record of a member refuses%s, and stays as it is', (spec, was) => {
+      expect(refusals(recorded(spec))).toEqual([expect.stringContaining(`the cluster was made with ${was} (${MADE_WITH} on cp-1)`)]);
+      expect(madeWithText(recorded(spec))).toBe(record);
+    });
+
+    test('it agrees with the file that it was made from', () => {
+      expect(refusals(recorded(''))).toEqual([]);
+    });
+
+    test('that of an installation which ended before etcd had data binds nobody', () => {
+      expect(refusals(recorded(POD_CIDR, { members: '' }))).toEqual([]);
+      expect(madeWithText(recorded(POD_CIDR, { members: '' }))).toContain('network.podCidr=10.200.0.0/16\n');
+    });
+
+    test('one that was edited is mended by what runs', () => {
+      const edited = running(recorded('', { text: record.replace('10.244.', '10.6.') }));
+      expect([refusals(edited), madeWithText(edited)]).toEqual([[], record]);
+    });
+
+    test('nothing is taken from it that is no value', () => {
+      expect(refusals(recorded('', { text: 'network.podCidr=\u001b[2J\nnetwork.serviceCidr=' }))).toEqual([]);
+    });
   });
 
   describe('who its hosts are', () => {
