@@ -119,7 +119,7 @@ const KEEP_LINES: Shell = `awk '{ line[NR] = $0 } END { for (i = 1; i <= NR; i++
 const FEW_LINES: Shell = `while IFS= read -r s_line || [ -n "$s_line" ]; do printf ' %s\\n' "$s_line"; done`;
 
 /** The shell function `s_runs_program PID`, for who reads the main process of a unit. */
-export const RUNS_PROGRAM = scriptOf('engine/program');
+export const runsProgram = (): Shell => scriptOf('engine/program');
 
 const probing = (name: string, text: Shell, lines: Shell): Shell =>
   `printf '@probe %s\\n' ${quote(name)}\n( ${text}\n) 2>/dev/null </dev/null | ${lines}`;
@@ -142,7 +142,7 @@ export function inspectScript(request: InspectRequest, before: Shell = ''): stri
     OPT,
     RECORD,
   });
-  const looks = [before, `${RUNS_PROGRAM}${state}\n${probes.join('\n')}`]
+  const looks = [before, `${runsProgram()}${state}\n${probes.join('\n')}`]
     .filter((text) => text !== '')
     .map((text) => `(\n${text}\n) </dev/null`);
   const [last, ...earlier] = [...looks, ...questions].toReversed();

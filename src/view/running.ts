@@ -2,7 +2,7 @@ import { once } from '../base/once.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { BIN, isControlPlane, isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
-import { RUNS_PROGRAM, type HostState } from '../engine/state.ts';
+import { runsProgram, type HostState } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
 import { isVersion } from './version.ts';
 
@@ -31,7 +31,7 @@ export type FixedFlag = keyof typeof FIXED;
  */
 export const RUNNING_PROBE = {
   name: 'running',
-  script: RUNS_PROGRAM + scriptOf('view/running', { DAEMONS: [...DAEMONS, ...COMPANIONS], FLAGS: Object.keys(FIXED).join('|'), BIN }),
+  script: runsProgram() + scriptOf('view/running', { DAEMONS: [...DAEMONS, ...COMPANIONS], FLAGS: Object.keys(FIXED).join('|'), BIN }),
 };
 
 /** What the daemons of a host say of themselves. */

@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { rm } from 'node:fs/promises';
 import { promisify } from 'node:util';
 
 const exec = promisify(execFile);
@@ -35,7 +36,7 @@ export async function openTerminal(
   const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
   // The shell is there to tell how the program ended, whatever was pressed.
   const line = `trap : INT; env -u CI -u NODE_OPTIONS ${quoted([...variables, ...command])}; echo "exit code $?"; exec cat`;
-  await tmux('new-session', '-d', '-x', String(columns), '-y', String(rows), line);
+  const path = await tmux('new-session', '-d', '-P', '-F', '#{socket_path}', '-x', String(columns), '-y', String(rows), line);
   const screen = async (): Promise<string> => (await tmux('capture-pane', '-p', '-J', '-S', '-1000')).replaceAll(/ +$/gm, '').trimEnd();
   return {
     screen,
@@ -58,6 +59,6 @@ export async function openTerminal(
       await tmux('paste-buffer', '-p');
     },
     press: async (...keys) => void (await tmux('send-keys', ...keys)),
-    close: async () => void (await tmux('kill-server')),
+    close: async () => void (await tmux('kill-server').finally(() => rm(path.trim(), { force: true }))),
   };
 }

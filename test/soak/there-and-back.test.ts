@@ -70,8 +70,8 @@ const REACHED = [
 
 /** What goes only with `reset`. */
 const STAYS = [
-  // Programs that nothing runs. Before a path that it has hashed, openssl prints a star.
-  /^\+ .* \*?\/opt\/slipway\/(age|bin\/age|image-metrics-server|kubectl)\b/,
+  // Programs that nothing runs.
+  /^\+ .* \/opt\/slipway\/(age|bin\/age|image-metrics-server|kubectl)\b/,
   // The address of the DNS cache, until the next boot.
   /^\+ \S+ 169\.254\.20\.10\/32$/,
 ];

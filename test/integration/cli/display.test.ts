@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { nameOf, type EngineEvent } from '../../../src/engine/events.ts';
 import type { Step } from '../../../src/engine/step.ts';
@@ -49,7 +50,9 @@ afterEach(async () => {
 async function open(columns: number, { env = {}, piped = false }: { env?: Record<string, string>; piped?: boolean } = {}): Promise<void> {
   const path = join(program, `${columns}-${Math.trunc(performance.now())}.sock`);
   const server = createServer();
-  const connected = new Promise<Socket>((resolve) => server.once('connection', resolve));
+  const sockets: Socket[] = [];
+  // Who left at once has closed it.
+  server.once('connection', (socket) => sockets.push(socket.on('error', () => {})));
   await new Promise<void>((resolve) => server.listen(path, resolve));
   const command = [process.execPath, join(program, 'display.mjs'), path];
   const terminal = await openTerminal(
@@ -58,15 +61,17 @@ async function open(columns: number, { env = {}, piped = false }: { env?: Record
     60_000,
     { columns, rows: 24 },
   );
-  const socket = await connected;
-  stop = () => (socket.destroy(), server.close());
-  // Who left at once has closed it.
-  socket.on('error', () => {});
+  stop = () => (sockets[0]?.destroy(), server.close());
   display = {
     ...terminal,
-    tell: (...events) => void socket.write(`${JSON.stringify(events)}\n`),
-    end: () => void socket.end(),
+    tell: (...events) => void sockets[0]!.write(`${JSON.stringify(events)}\n`),
+    end: () => void sockets[0]!.end(),
   };
+  while (sockets.length === 0) {
+    const screen = await terminal.screen();
+    if (screen.includes('exit code')) throw new Error(`the program ended before it was told anything:\n${screen}`);
+    await pause(50);
+  }
 }
 
 /** The screen when it shows this, without what depends on the machine's speed. */
