@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
+import { replaceHost } from '../helpers/fresh-host.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { withRoles } from '../helpers/roles.ts';
 import { refused } from '../helpers/refused.ts';
@@ -13,9 +14,10 @@ const MEMBERS = ['w-1', 'w-2', 'w-3'];
 
 describe('a cluster with three members of etcd on hosts of their own', () => {
   let lab: TestLab;
+  let file: string;
   beforeAll(async () => {
     lab = await testLab('soak-apart', { hosts: 4, env: { SLIPWAY_BACKUP_PASSPHRASE: 'correct horse battery staple' } });
-    const file = join(lab.directory, 'cluster.yaml');
+    file = join(lab.directory, 'cluster.yaml');
     const roles = { 'cp-1': 'control-plane, worker', ...Object.fromEntries(MEMBERS.map((name) => [name, 'etcd'])) };
     const backup = `  backup: { recipients: [${await identityToRecipient(await generateX25519Identity())}] }\n`;
     await writeFile(file, atVersion(withRoles(await readFile(file, 'utf8'), roles), OLD) + backup);
@@ -49,6 +51,15 @@ describe('a cluster with three members of etcd on hosts of their own', () => {
     await lab.ok('backup', '--output', 'before.backup');
     await lab.kubectl('create configmap later');
     await lab.ok('restore', 'before.backup', '--confirm', lab.name);
+    await expectAsItWas();
+  });
+
+  test('gets its only control plane back on a host installed anew, with the networks that it had and no others', async () => {
+    await replaceHost(lab, 'cp-1');
+    const text = await readFile(file, 'utf8');
+    await writeFile(file, `${text}  network: { podCidr: 10.200.0.0/16 }\n`);
+    await refused(lab, ['plan', 'apply --yes'], { code: 'FIELD_FIXED' }).finally(() => writeFile(file, text));
+    await lab.ok('apply', '--yes');
     await expectAsItWas();
   });
 
