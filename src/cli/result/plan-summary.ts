@@ -1,5 +1,5 @@
 import { groupBy } from '../../base/group.ts';
-import { several } from '../../base/words.ts';
+import { andMore, several } from '../../base/words.ts';
 import { OPENED_PORTS } from '../../components/forwarding.ts';
 import { OPERATOR, type Step } from '../../engine/step.ts';
 import { fetchStep, shareStep } from '../../phases/steps/step-ids.ts';
@@ -7,6 +7,8 @@ import { joined } from '../writer.ts';
 
 /** Reasons that say no more than that the step is planned. */
 const plain = ['new', 'missing', 'not done', 'to be done', 'to be seen'];
+
+const FILES: readonly Step['action']['kind'][] = ['file', 'directory', 'link', 'artefact'];
 
 /** The daemon that a step starts, without `.service`; undefined: it starts none. */
 const daemonOf = ({ action }: Step): string | undefined =>
@@ -42,17 +44,26 @@ export function summaryOf(steps: readonly Step[]): { kind: string; lines: string
       return reasoned(step.summary, why(step));
     },
   };
-  return Object.entries(kinds).flatMap(([kind, wordsOf]) => {
-    const words = steps.flatMap((step) => {
+  const said = Object.entries(kinds).flatMap(([kind, wordsOf]) =>
+    steps.flatMap((step) => {
       const text = wordsOf(step);
-      return text === undefined || text === '' ? [] : [{ host: step.host, text }];
-    });
+      return text === undefined || text === '' ? [] : [{ kind, host: step.host, text }];
+    }),
+  );
+  // Files go without saying beside what they are for, but a host that gets nothing else would not be named at all.
+  const named = new Set(said.map(({ host }) => host));
+  const unsaid = steps.filter(({ host, action }) => !named.has(host) && FILES.includes(action.kind));
+  const files = [...groupBy(unsaid, ({ host }) => host)].map(([host, own]) => {
+    const words = own.map((step) => reasoned(step.summary, why(step)));
+    return { kind: 'files', host, text: andMore(words, 2) };
+  });
+  return [...groupBy([...said, ...files], ({ kind }) => kind)].map(([kind, words]) => {
     const byHost = [...groupBy(words, ({ host }) => host)].map(([host, own]) => ({
       host: host === OPERATOR ? 'here' : host,
       text: own.map(({ text }) => text).join(kind === 'do' ? '; ' : ', '),
     }));
     const lines = [...groupBy(byHost, ({ text }) => text)].map(([text, same]) => `${several(same.map(({ host }) => host))}: ${text}`);
-    return lines.length === 0 ? [] : [{ kind, lines }];
+    return { kind, lines };
   });
 }
 

@@ -6,6 +6,7 @@ import { planText } from '../../../src/cli/result/plan-text.ts';
 import { guarded } from '../../../src/cli/writer.ts';
 import { makePlan, type Plan } from '../../../src/engine/plan.ts';
 import { expectationOf } from '../../../src/engine/expectation.ts';
+import type { HostState } from '../../../src/engine/state.ts';
 import { contextOf } from '../phases/context.ts';
 import { samplePlan } from '../../helpers/sample-plan.ts';
 import { going } from '../phases/going.ts';
@@ -37,6 +38,20 @@ describe('a plan begins with what it comes to', () => {
     expect(said).toContain('\n  restart   cp-1, w-1 and w-2: kubelet\u00a0(new\u00a0settings)\n\nWhat serves is changed in turns');
     expect(said).toMatch(/\nnext: slipway apply$/);
     expect(text(plan, true)).toContain('restart kubelet.service (new settings)');
+  });
+
+  test('with the files of hosts that get nothing else', () => {
+    const { context, states } = installed(contextOf(''));
+    const opened = (host: string, isOpen: (path: string) => boolean): HostState => {
+      const files = Object.entries(states[host]!.files).map(([path, file]) => [path, isOpen(path) ? { ...file, mode: '0666' } : file]);
+      return { ...states[host]!, files: Object.fromEntries(files) as HostState['files'] };
+    };
+    const now = {
+      ...states,
+      'cp-1': opened('cp-1', (path) => path.startsWith('/var/lib/slipway/')),
+      'w-1': opened('w-1', (path) => path.endsWith('/state.json')),
+    };
+    expect(text(makePlan(apply, { ...context, states: now }, now))).toMatchSnapshot();
   });
 
   test('and names versions where one follows another', () => {
