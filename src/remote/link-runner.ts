@@ -42,8 +42,10 @@ export async function createLinkRunner(link: Link, context: LinkRunnerOptions): 
 
   const settle = (outcome: ShellOutcome, rights: Rights): RunResult => {
     if (outcome.kind === 'done') return outcome.result;
-    if (outcome.kind === 'cut') throw outputLost(target, outcome.code);
-    throw refusedError(target, { code: outcome.code, text: outcome.text, sudo: rights.become.startsWith('sudo') });
+    // An exit status may overtake output: what is missing of that has gone with the connection, if that is gone.
+    if (outcome.kind === 'cut') throw link.lost() ?? outputLost(target, outcome.code);
+    const { code, text } = outcome;
+    throw (text === '' ? link.lost() : undefined) ?? refusedError(target, { code, text, sudo: rights.become.startsWith('sudo') });
   };
 
   /** Waits until a shell has come up, or throws why it did not. */

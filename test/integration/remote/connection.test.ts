@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync, writeFileSync } from 'node:fs';
 import { createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { Readable, Writable } from 'node:stream';
@@ -101,6 +101,28 @@ describe('a connection that goes', () => {
     await begun;
     proxy!.halfOpen();
     expect(await failure(done)).toMatchObject(lost);
+  });
+
+  test.each([
+    ['the end of its output', String.raw`'^slipway-[0-9a-f]*\.'`],
+    ['all of its output', "'^slipway-[^ ]*$'"],
+  ])('between the exit status of a script and %s is not blamed on the host', async (_, lines) => {
+    // sshd tells of an exit as soon as it knows, and keeps a session while any process has its output.
+    const late = await startSshd([`ForceCommand sleep 10 & sh -c "$SSH_ORIGINAL_COMMAND" | grep --line-buffered -v ${lines}`], ['ed25519']);
+    try {
+      const line = (proxy = await startTcpProxy(late.port));
+      const keepalive = { intervalMs: 500, count: 3 };
+      const runner = keep(await connect(late.target({ port: line.port, hostKeys: 'off' }), { keepalive }));
+      const [begun, deaf] = [join(late.directory, 'begun'), join(late.directory, 'deaf')];
+      // With a stream for its input it is not tried again.
+      const done = failure(runner.run(`touch ${begun}; until [ -e ${deaf} ]; do sleep 0.05; done`, { stdin: Readable.from([]) }));
+      while (!existsSync(begun)) await delay(20);
+      line.deafen('server');
+      writeFileSync(deaf, '');
+      expect(await done).toMatchObject(lost);
+    } finally {
+      await late.stop();
+    }
   });
 
   test('is not one whose keepalives wait behind a payload on a slow line', async () => {
