@@ -46,10 +46,10 @@ export async function converged(lab: TestLab): Promise<Record<string, string>> {
   return resultOf(lab);
 }
 
-/** Digests of everything that was delivered and counts as whole, as one line for each file and host. */
+/** Digests of everything that was delivered and counts as whole, as one line for each file and host. Not what apt keeps there while it works. */
 export async function delivered(lab: TestLab): Promise<string[]> {
   const found = await lab.everywhere(
-    "find /opt/slipway -mindepth 3 -maxdepth 3 -type f ! -name .manifest ! -path '*/.incoming/*' -exec sha256sum {} + 2>/dev/null || :",
+    "find /opt/slipway -mindepth 3 -maxdepth 3 -type f ! -name .manifest ! -path '*/.incoming/*' ! -path '/opt/slipway/apt/*' -exec sha256sum {} + 2>/dev/null || :",
   );
   return Object.entries(found).flatMap(([host, text]) => text.split('\n').flatMap((line) => (line === '' ? [] : [`${host} ${line}`])));
 }
