@@ -47,8 +47,15 @@ export interface RemoteShell {
   abandon(): void;
 }
 
-/** How long to wait for more output after the exit status; standard error may come a little after the end of standard output. */
-const lingerMs = { complete: 200, incomplete: 2_000 };
+/** How long to wait for more output after the exit status. */
+const lingerMs = {
+  /** Standard error may come a little after the end of standard output. */
+  complete: 200,
+  /** The script was not run, or was killed: no end will come. */
+  endless: 2_000,
+  /** The end may wait behind a full window (RFC 4254, 5.2) on a line that stands still. Longer than keepalives let a connection be silent. */
+  cut: 45_000,
+};
 
 /** Attaches to a channel on which a command of script.ts runs. */
 export function remoteShell(channel: Channel, { host, marker, password, stats, lost }: ShellOptions): RemoteShell {
@@ -111,19 +118,17 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
   channel.on('error', () => {});
   channel.stderr.on('error', () => {});
 
-  let exit: { code: number | null; signal: string | undefined } | undefined;
+  let code: number | undefined;
+  const output = (exitCode: number): keyof typeof lingerMs =>
+    end?.seen() === true ? 'complete' : running && exitCode < 128 ? 'cut' : 'endless';
   let lingering: NodeJS.Timeout | undefined;
   /** A background process may hold the streams open for ever: once the script has ended, they are closed when nothing more comes. */
   const linger = (): void => {
     clearTimeout(lingering);
-    if (exit === undefined) return;
-    lingering = setTimeout(
-      () => (channel.isPaused() ? linger() : channel.close()),
-      end?.seen() === true ? lingerMs.complete : lingerMs.incomplete,
-    );
+    if (code !== undefined) lingering = setTimeout(() => (channel.isPaused() ? linger() : channel.close()), lingerMs[output(code)]);
   };
-  channel.on('exit', (code: number | null, name?: string) => {
-    exit = { code, signal: name };
+  channel.on('exit', (status: number | null, signalName?: string) => {
+    code = status ?? 128 + signalNumber(signalName);
     linger();
   });
 
@@ -132,11 +137,9 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
       clearTimeout(lingering);
       closed.fire();
       // Without an exit status nobody knows what became of the command: never a success.
-      if (exit === undefined) return reject(lost());
-      const code = exit.code ?? 128 + signalNumber(exit.signal);
+      if (code === undefined) return reject(lost());
       if (!running) return resolve({ kind: 'refused', code, text: `${stdout.noise()}${stderr.noise()}${text.stderr.end()}`.trim() });
-      // A shell that was killed could not say that it is done.
-      if (end?.seen() !== true && code < 128) return resolve({ kind: 'cut', code });
+      if (output(code) === 'cut') return resolve({ kind: 'cut', code });
       guarded(endOutput);
       resolve({ kind: 'done', result: { code, stdout: text.stdout.end(), stderr: text.stderr.end() } });
     });

@@ -12,6 +12,8 @@ export interface TcpProxy {
   blackHole(): void;
   /** As a black hole, and nothing more is taken from clients either: their buffers fill. */
   stall(): void;
+  /** What clients send waits for this long, and then arrives all at once. */
+  holdUp(ms: number): void;
   /** Everything is relayed again; what came meanwhile is lost. */
   heal(): void;
   /** The server's side is gone; the client's side stays open and silent. */
@@ -97,6 +99,12 @@ export async function startTcpProxy(targetPort: number, targetHost = '127.0.0.1'
     stall() {
       hole.client = hole.server = true;
       for (const { client } of pairs) client.pause();
+    },
+    holdUp(ms) {
+      for (const { client } of pairs) {
+        client.pause();
+        setTimeout(() => client.resume(), ms);
+      }
     },
     heal: () => (hole.client = hole.server = false),
     deafen: (side) => (hole[side] = true),

@@ -132,6 +132,20 @@ describe('a connection that goes', () => {
     expect((await runner.run('wc -c', { stdin: randomBytes(2_500_000) })).stdout.trim()).toBe('2500000');
   });
 
+  test('is not one that stands still for seconds when the last of a large output waits for its turn', async () => {
+    const runner = await throughProxy();
+    // What is more than our window of 2 MiB fits into the pipe: the script ends, and sshd tells so.
+    const bytes = (2 << 20) + 10_000;
+    let received = 0;
+    const stdout = new Writable({ write: (chunk: Buffer, _, done) => done(void (received += chunk.length)) });
+    const [begun, held] = [join(sshd.directory, 'begun'), join(sshd.directory, 'held')];
+    const done = runner.run(`touch ${begun}; until [ -e ${held} ]; do sleep 0.05; done; head -c ${bytes} /dev/zero`, { stdout });
+    while (!existsSync(begun)) await delay(20);
+    proxy!.holdUp(4_000);
+    writeFileSync(held, '');
+    expect([(await done).code, received]).toEqual([0, bytes]);
+  });
+
   test('while a payload is sent ends the script before it has read all', async () => {
     const runner = await throughProxy();
     const file = join(sshd.directory, 'partial');
