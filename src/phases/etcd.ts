@@ -1,7 +1,7 @@
 import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { quote, sh } from '../base/quote.ts';
-import { list } from '../base/words.ts';
+import { list, several } from '../base/words.ts';
 import { bootstrapEnvironment, DATA, etcd as component, ETCDCTL, etcdctlAt, HAS_SERVED, LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { KILL_API_SERVER } from '../components/kube-apiserver.ts';
 import { etcdMembers, isEtcdMember } from '../components/topology.ts';
@@ -26,6 +26,7 @@ import {
   type KnownMembers,
   type Member,
 } from '../view/members.ts';
+import { nodesThatHadApi } from '../view/nodes.ts';
 import { rolledOut } from './rollout/index.ts';
 import { runningOn } from '../view/running.ts';
 import { admissionStep, promotedStep, unitStep } from './steps/step-ids.ts';
@@ -46,6 +47,7 @@ export const etcd: Phase<Context> = {
     if (!known) {
       refuseUnknown(context);
       refuseFoundingAgain(context);
+      refuseFoundingUnderNodes(context);
     }
     const moved = movedAlone(context, known);
     const joining = known ? installations.filter(({ host }) => host !== moved && !isMember(context, known.members, host)) : [];
@@ -244,9 +246,7 @@ function refuseFoundingAgain(context: Context): void {
   const unread = members.filter((host) => !wasRead(context, host));
   const kept = members.filter((host) => hasData(context, host));
   const [served] = kept.filter((host) => stateOf(context, host).files[HAS_SERVED] !== undefined);
-  // It is started only when the API has answered.
-  const hadApi = Object.values(context.states).some(({ units }) => units['flanneld.service']?.enabled);
-  const survivor = served ?? (hadApi ? unread[0] : undefined);
+  const survivor = served ?? (nodesThatHadApi(context).length > 0 ? unread[0] : undefined);
   if (survivor === undefined || kept.length + unread.length >= quorumOf(members.length)) return;
   throw new SlipwayError(
     `etcd has served, and ${list(newcomers.map(({ name }) => name))} lost what they had of it: too few members are left`,
@@ -257,6 +257,20 @@ function refuseFoundingAgain(context: Context): void {
       hint: `go on from what is left: slipway restore --from-member ${survivor.name}; or restore a backup`,
     },
   );
+}
+
+/** All members were installed anew. Kubelets end every pod that their API does not know. Throws ETCD_DATA_GONE (refused). */
+function refuseFoundingUnderNodes(context: Context): void {
+  const [newcomer] = newcomersOf(context);
+  const nodes = nodesThatHadApi(context);
+  if (newcomer === undefined || nodes.length === 0 || !isUnfounded(context)) return;
+  const members = list(etcdMembers(context.cluster).map(({ name }) => name));
+  throw new SlipwayError(`no data of etcd are left on ${members}: an empty cluster would end all pods on ${several(nodes)}`, {
+    code: 'ETCD_DATA_GONE',
+    category: 'refused',
+    where: { host: newcomer.name },
+    hint: 'slipway restore FILE brings the cluster back from a backup, and pods go on running. To begin with an empty one: slipway reset, then slipway apply',
+  });
 }
 
 const newcomersOf = (context: Context): Host[] => plannedHosts(context).filter((host) => isEtcdMember(host) && !hasData(context, host));

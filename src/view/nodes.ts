@@ -181,6 +181,10 @@ export function registeredNodes({ cluster, states }: Observed): Nodes | undefine
     .find((nodes) => nodes !== undefined);
 }
 
+/** Names of the hosts that have been nodes of a working cluster, whether its API answers now or not: flanneld is started only when it has. */
+export const nodesThatHadApi = ({ states }: Observed): string[] =>
+  Object.entries(states).flatMap(([name, { units }]) => (units['flanneld.service']?.enabled ? name : []));
+
 /** Hosts that were removed as dead, and whose kubelets the cluster refuses until they join again. */
 export function removedNodes({ cluster, states }: Observed): ReadonlySet<string> {
   const texts = controlPlanes(cluster).map(({ name }) => states[name]?.probes[NODES_PROBE.name] ?? '');

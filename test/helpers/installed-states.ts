@@ -8,6 +8,7 @@ import { emptyState, type HostState } from '../../src/engine/state.ts';
 import { OPERATOR, type Step } from '../../src/engine/step.ts';
 import { ENDPOINT_PROBE } from '../../src/phases/api-endpoint.ts';
 import type { Context } from '../../src/phases/context/context.ts';
+import { MEMBERS_PROBE } from '../../src/view/members.ts';
 
 /** Every host as the plan leaves it, where everything was issued and fetched. The suite lab/install holds it against real hosts. */
 export function installedStates(known: Context): Record<string, HostState> {
@@ -91,6 +92,7 @@ function carryOut(action: Step['action'], state: Changing<HostState>): void {
       return;
     case 'unit':
       state.units[action.name] = { loaded: true, enabled: true, active: 'active', needsReload: false, restarts: 0, digest: action.digest };
+      if (action.name === 'etcd.service') state.probes[MEMBERS_PROBE.name] ??= 'data';
       return;
     case 'script':
       if (action.done) state.probes[action.done.probe] = [state.probes[action.done.probe] ?? '', ...action.done.lines].join('\n');

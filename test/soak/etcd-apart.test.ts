@@ -59,6 +59,7 @@ describe('a cluster with three members of etcd on hosts of their own', () => {
     const text = await readFile(file, 'utf8');
     await writeFile(file, `${text}  network: { podCidr: 10.200.0.0/16 }\n`);
     await refused(lab, ['plan', 'apply --yes'], { code: 'FIELD_FIXED' }).finally(() => writeFile(file, text));
+    await refused(lab, ['repair --yes'], { code: 'NO_CONTROL_PLANE' });
     await lab.ok('apply', '--yes');
     await expectAsItWas();
   });

@@ -7,6 +7,7 @@ import { powerOff } from '../../src/lab/index.ts';
 import { installClient, startClients } from '../helpers/api-client.ts';
 import { replaceHost } from '../helpers/fresh-host.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
+import { refused } from '../helpers/refused.ts';
 
 const SERVERS = ['cp-1', 'cp-2', 'cp-3'];
 const WORKERS = ['w-1', 'w-2'];
@@ -85,6 +86,7 @@ describe('a cluster that has lost all its control planes with their disks', () =
   test('is as it was on hosts installed anew, and nobody who asks its pods has noticed', async () => {
     await restored('cp-1', async () => {
       for (const host of SERVERS) await replaceHost(lab, host);
+      await refused(lab, ['apply --yes', `apply --yes --limit ${SERVERS.join(',')}`, 'repair --yes'], { code: 'ETCD_DATA_GONE' });
       for (const lost of ['cluster.yaml', 'cluster.lock', `${lab.name}.state`]) await rm(join(lab.directory, lost), { recursive: true });
       await lab.on('cp-2', 'mkdir /var/lib/etcd && mount -t tmpfs -o size=64m none /var/lib/etcd');
       const { exitCode, stderr } = await lab.slipway('restore', 'all.backup', '--confirm', lab.name);

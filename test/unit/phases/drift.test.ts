@@ -400,4 +400,13 @@ describe('drift', () => {
     const lost = cluster({ hosts: { 'cp-1': () => ({ ...emptyState, probes: { nodes: known } }) } });
     expect(() => refuseLostMembers(lost)).toThrow('cp-1 was installed anew');
   });
+
+  test('the only member of etcd that was installed anew founds no empty cluster under the nodes', () => {
+    expect(() => stepsOf(cluster({ hosts: { 'cp-1': () => emptyState } }))).toThrow(
+      expect.objectContaining({
+        code: 'ETCD_DATA_GONE',
+        message: 'no data of etcd are left on cp-1: an empty cluster would end all pods on w-1 and w-2',
+      }),
+    );
+  });
 });

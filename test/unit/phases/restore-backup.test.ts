@@ -60,7 +60,7 @@ describe('a restore from a backup', () => {
 
   test('leaves nodes alone while all API servers are yet to be made: apply starts them anew when they can reach one', () => {
     const { context } = installed(contextOf());
-    const states = { ...context.states, 'cp-1': emptyState };
+    const states = { ...context.states, 'cp-1': { ...emptyState, probes: { [MEMBERS_PROBE.name]: 'data' } } };
     const lost = { ...context, states };
     const restarts = (playbook: Parameters<typeof makePlan<Context>>[0]): string[] =>
       makePlan(playbook, lost, states).steps.flatMap(({ id, action }) =>
