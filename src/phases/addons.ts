@@ -9,10 +9,10 @@ import type { Phase } from '../engine/phase.ts';
 import { wantedDigest } from '../engine/plan.ts';
 import { OPERATOR, type Desired, type StepId } from '../engine/step.ts';
 import type { CertificateSpec } from '../pki/types.ts';
-import { registeredNodes } from '../view/nodes.ts';
+import { nodesFrom, registeredNodes } from '../view/nodes.ts';
 import { appliedObjects } from '../view/objects.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
-import { serves } from './rollout/turn.ts';
+import { API_READY, serves } from './rollout/turn.ts';
 import { dropUnreadable } from './foreign/objects.ts';
 import { installOn, stepsOf } from './steps/install.ts';
 import { certificateState, referenceState } from './issue-certificates.ts';
@@ -149,16 +149,18 @@ function withdrawals(context: Context): Desired[] {
 
 function onceReady(context: Context, host: Host, work: readonly Desired[]): Desired {
   const { cluster } = context;
+  const runs = serves(context, host, 'kube-apiserver.service');
+  const isSilent = runs && nodesFrom(stateOf(context, host)) === undefined;
   // One that fails in its turn is told of once, by its gate.
-  const gate = serves(context, host, 'kube-apiserver.service') ? [servesStep(host, kubeApiserver)] : [];
+  const gate = runs ? [servesStep(host, kubeApiserver)] : [];
   return {
     id: apiStep(host),
     host: host.name,
     summary: 'wait until the API server is ready',
     action: {
       kind: 'wait',
-      // The unit is active when the API server is ready: it has asked by itself (kube-apiserver.service.hbs).
-      condition: 's=$(systemctl is-active kube-apiserver) || { echo "kube-apiserver is $s"; exit 1; }',
+      // The unit becomes active when the API server is ready: it has asked by itself (kube-apiserver.service.hbs). It stays so whatever happens then.
+      condition: `s=$(systemctl is-active kube-apiserver) || { echo "kube-apiserver is $s"; exit 1; }${isSilent ? `\n${API_READY}` : ''}`,
       timeoutSeconds: cluster.rollout.timeoutSeconds,
       units: ['etcd.service', 'kube-apiserver.service'],
       // Neither waits for anything else that may not be there yet: an API server waits 20 s for its etcd before it ends.

@@ -32,7 +32,7 @@ import { installOn, stepsOf, type Installation, type UnitStep } from '../steps/i
 import { savedStep, servesStep, unitStep } from '../steps/step-ids.ts';
 import { afterNodes, hasTurn } from './batches.ts';
 import { answers, healthSpecOf, trialsOf } from './server-trials.ts';
-import { isLoaded, restarts, RESTARTS, running, serves, type Trial } from './turn.ts';
+import { API_READY, isLoaded, READYZ, restarts, RESTARTS, running, serves, type Trial } from './turn.ts';
 
 const unitOf = ({ name }: Component): string => `${name}.service`;
 const carriesApi = (component: Component): boolean => component === etcd || component === kubeApiserver;
@@ -243,11 +243,10 @@ const KNOWN = `${KEPT}/cluster`;
  */
 function apiServes(context: Context, host: Host): string {
   const unit = unitOf(kubeApiserver);
-  const ready = `${KUBECTL} get --raw /readyz --request-timeout=5s`;
   const identity = serves(context, host, API_ENDPOINT_UNIT) ? ENDPOINT_IDENTITY : '';
   return `${running(unit)}
-${ready} || { echo ${quote(`${unit} runs, and is not ready`)}; exit 1; }
-${ready} ${sh`--server=${`https://${nodeAddress(host)}:${API_PORT}`}`} --tls-server-name=kubernetes ${identity} || { echo ${quote(`${unit} is ready, and not for the load balancers`)}; exit 1; }
+${API_READY}
+${READYZ} ${sh`--server=${`https://${nodeAddress(host)}:${API_PORT}`}`} --tls-server-name=kubernetes ${identity} || { echo ${quote(`${unit} is ready, and not for the load balancers`)}; exit 1; }
 [ ! -s ${KNOWN} ] || [ "$(${CLUSTER})" = "$(cat ${KNOWN})" ] || { echo ${quote(`${unit} is ready, and does not have the objects of this cluster`)}; exit 1; }
 ${returnSeconds(context.cluster) === 0 ? '' : readyFor(unit, returnSeconds(context.cluster))}`;
 }

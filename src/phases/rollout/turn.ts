@@ -1,4 +1,5 @@
 import { sh, type Shell } from '../../base/quote.ts';
+import { KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { isDown, type UnitState } from '../../engine/state.ts';
 import type { WaitAction } from '../../engine/step.ts';
@@ -42,6 +43,12 @@ export function restarts(context: Context, { host, start }: Installation): boole
 /** Shell text that fails unless the unit runs. A restart that was ordered and has not begun leaves it active. */
 export const running = (unit: string): string => sh`s=$(systemctl show -p ActiveState -p Job ${unit})
 case $s in *Job=[1-9]*) echo ${`${unit} is about to be restarted`}; exit 1 ;; *ActiveState=active*) ;; *) echo ${unit}": $s"; exit 1 ;; esac`;
+
+/** Shell text that succeeds when the host's own API server is ready. */
+export const READYZ: Shell = `${KUBECTL} get --raw /readyz --request-timeout=5s`;
+
+/** The same, and ends the script with a word if not. */
+export const API_READY: Shell = `${READYZ} || { echo 'kube-apiserver.service runs, and is not ready'; exit 1; }`;
 
 /** Waits for that as long as a rollout would. */
 export const untilRunning = ({ cluster }: Context, unit: string): WaitAction => ({

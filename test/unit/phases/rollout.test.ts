@@ -11,9 +11,11 @@ import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Step, WaitAction } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { MEMBERS_PROBE } from '../../../src/view/members.ts';
+import { MEMBERS_PROBE, peerUrl } from '../../../src/view/members.ts';
+import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { contextOf, stuck } from './context.ts';
+import { telling } from './going.ts';
 import { digest, installed } from './installed.ts';
 
 const HOSTS = ['cp-1', 'w-1', 'w-2'];
@@ -396,7 +398,13 @@ What serves is changed in turns, each when all before it serve again:
       }));
     const { states } = installed(planes(2));
     const { context } = installed(planes(3));
-    const steps = stepsOf({ ...context, states, limit: ['w-2'], observer: 'cp-1' }, join);
+    const members = planes(2).cluster.hosts.map((host, i) => `\nmember, ${i}abc, started, ${host.name}, ${peerUrl(host)}, x, false`);
+    const joining = telling(
+      { ...context, states, limit: ['w-2'], observer: 'cp-1' },
+      ['cp-1', MEMBERS_PROBE],
+      (told) => told + members.join(''),
+    );
+    const steps = stepsOf(joining, join);
     const turns = ['cp-1', 'w-1'].flatMap((host) => [`${host}/flanneld/unit`, `${host}/ready/units`]);
     expect(early(steps, turns)).toEqual([]);
     expect(steps.filter(({ change }) => change === 'w-1/node').map(({ id }) => id)).toEqual([
@@ -405,6 +413,14 @@ What serves is changed in turns, each when all before it serve again:
       'w-1/ready/units',
     ]);
     expect(stuck(steps)).toEqual([]);
+  });
+
+  test('wait for an API server that is active and silent until it answers', () => {
+    const condition = (context: Context): string =>
+      (stepsOf(context).find(({ id }) => id === 'cp-1/addons/api')!.action as WaitAction).condition;
+    const changed = nodes('  addons: { coredns: { replicas: 3 } }');
+    expect(condition(telling(changed, ['cp-1', NODES_PROBE], () => ''))).toContain('/readyz');
+    expect(condition(telling(changed, ['cp-1', NODES_PROBE], () => 'ready cp-1 True'))).not.toContain('/readyz');
   });
 
   test('have no turns where nothing differs, nothing is restarted, or nothing serves yet', () => {
