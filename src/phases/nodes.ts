@@ -5,16 +5,16 @@ import { several } from '../base/words.ts';
 import { flanneld } from '../components/flanneld.ts';
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { kubelet } from '../components/kubelet.ts';
-import { BRIDGE, controlPlanes, isControlPlane, isNode, KUBECTL, leasesInEtcd, nodeTaints } from '../components/topology.ts';
+import { BRIDGE, controlPlanes, etcdMembers, isControlPlane, isNode, KUBECTL, leasesInEtcd, nodeTaints } from '../components/topology.ts';
 import { contains, isIPv4 } from '../config/addresses.ts';
 import { CONTROL_PLANE_TAINT, taintText } from '../config/taints.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { digestOfWish } from '../engine/plan.ts';
 import { stepId, waiting, type Desired, type ScriptAction } from '../engine/step.ts';
+import { hasData } from '../view/members.ts';
 import { hasSettings, keysOf, linesOf, NODES_PROBE, nodesFrom, NODES_RECORD, registeredNodes, type NodeSettings } from '../view/nodes.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
-import { nodeOf } from './context/known-nodes.ts';
 import { inBursts } from './steps/in-bursts.ts';
 import { RESTART_OWN, untilDone } from './steps/manifests.ts';
 import { isLoaded } from './rollout/turn.ts';
@@ -63,7 +63,7 @@ function settingSteps(context: Context, observer: Host, { hosts: all, left }: Al
     id: stepId(observer.name, 'nodes', slug),
     host: observer.name,
     summary: `set labels and taints of ${several(hosts.map(({ name }) => name))}`,
-    action: applySettings(hosts, left),
+    action: applySettings(context, { hosts, left }),
     wanted: wishFor(hosts),
     // A node whose units do not come up is left out, and the others have theirs.
     needs: hosts.map(readyStep),
@@ -116,12 +116,6 @@ const servicesAnew = (context: Context, observer: Host, registers: readonly Desi
   summary: 'start cluster services anew, which have waited for the API',
   action: { kind: 'script', script: restartAfterRestore(context) },
   needs: registers.map(({ id }) => id),
-});
-
-/** Nodes of the cluster file on which flanneld said that it runs another backend than the file has. */
-export const nodesOfOtherBackends = oncePerContext((context): string[] => {
-  const { backend } = context.cluster.network.flannel;
-  return context.cluster.hosts.flatMap((host) => ((nodeOf(context, host)?.backend ?? backend) === backend ? [] : [host.name]));
 });
 
 /**
@@ -222,11 +216,13 @@ function groupAlike(hosts: readonly Host[], leftOf: (host: Host) => string[]): A
 }
 
 /** Labels and taints go through the API, where a kubelet may not set them itself (NodeRestriction). */
-function applySettings(hosts: readonly Host[], left: readonly string[]): ScriptAction {
+function applySettings(context: Context, { hosts, left }: Alike): ScriptAction {
   const settings = settingsOf(hosts[0]!);
   const { taints } = settings;
   const labels = [...settings.labels, ...left.filter((key) => !key.includes(':')).map((key) => `${key}-`)];
   const gone = left.filter((key) => key.includes(':')).map((key) => `${key}-`);
+  // What a record has that could not be read may be left on the node: the next plan must still find it.
+  const isUnread = registeredNodes(context) === undefined && etcdMembers(context.cluster).some((host) => hasData(context, host));
   return {
     kind: 'script',
     each: hosts.map(({ name }) => name),
@@ -236,7 +232,7 @@ function applySettings(hosts: readonly Host[], left: readonly string[]): ScriptA
       ...(labels.length > 0 ? [untilDone(inBursts(sh`s_kubectl label --overwrite nodes $s_some ${labels}`), 180)] : []),
       ...(taints.length > 0 ? [untilDone(inBursts(sh`s_kubectl taint --overwrite nodes $s_some ${taints}`), 180)] : []),
       ...gone.map((taint) => untilDone(sh`s_untaint ${taint} "$@"`, 60)),
-      untilDone(sh`s_record ${keysOf(settings).join(' ')} "$@"`, 60),
+      untilDone((isUnread ? 's_record_new' : 's_record') + sh` ${keysOf(settings).join(' ')} "$@"`, 60),
     ].join('\n'),
     done: { probe: NODES_PROBE.name, lines: hosts.flatMap(({ name }) => linesOf(name, settings)) },
   };

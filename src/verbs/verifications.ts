@@ -1,7 +1,9 @@
 import { gatherErrors, SlipwayError } from '../base/errors.ts';
 import { kubelet } from '../components/kubelet.ts';
 import type { Ended } from '../engine/phase.ts';
+import type { Step } from '../engine/step.ts';
 import { keepingAddons } from '../phases/addons.ts';
+import { keepingBackend } from '../phases/context/backends.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
 import { keepingVersions } from '../phases/context/versions.ts';
 import { reconnect } from '../phases/reconnect.ts';
@@ -9,7 +11,7 @@ import { ours } from '../phases/reset/ours.ts';
 import { registerStep, revivedStep, unitStep } from '../phases/steps/step-ids.ts';
 import { warnOfLiveEdits } from './live-edits.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { verifyCluster } from './verify.ts';
+import { looksWell, verifyCluster } from './verify.ts';
 
 type Verification = (ended: Ended<Context>, open: OpenCluster) => Promise<void>;
 
@@ -26,21 +28,25 @@ export const theNewcomersWork: Verification = async (ended, open) =>
 /** The same of a cluster without the hosts that have left it, in the versions that it has: a host may be taken out in the middle of an upgrade. */
 export const theRestWorks: Verification = async ({ context, steps }, open) => {
   const hosts = context.cluster.hosts.filter(({ name }) => !context.limit?.includes(name));
-  const kept = keepingAddons(keepingVersions(context));
+  const kept = keepingAddons(keepingBackend(keepingVersions(context)));
   if (steps.length > 0) await verifyCluster(open, { context: { ...kept, cluster: { ...kept.cluster, hosts } }, quick: false });
 };
 
-/** Pods that try everything out would be more of a disturbance than most repairs; a node that was away is told by nothing less. */
+/**
+ * Pods that try everything out would be more of a disturbance than most repairs; a node that was away is told by nothing less. Nor is what does not look
+ * well at once: a kubelet needs seconds to tell that its node is Ready again.
+ */
 export const whatWasMendedWorks: Verification = async ({ context, steps, readAgain }, open) => {
   warnOfLiveEdits({ context, steps }, open);
-  const nodesConcerned = steps.some(
-    ({ id, host, phase }) =>
-      phase === reconnect.id ||
-      [unitStep({ name: host }, kubelet), registerStep({ name: host }), revivedStep({ name: host }, 'node')].includes(id),
-  );
-  const now = steps.length > 0 && !nodesConcerned ? await readAgain() : context;
-  await verifyCluster(open, { context: withNewCertificates(keepingAddons(now), open), quick: !nodesConcerned });
+  const kept = (read: Context): Context => withNewCertificates(keepingAddons(keepingBackend(read)), open);
+  if (steps.length === 0) return verifyCluster(open, { context: kept(context), quick: true });
+  const wasAway = steps.some(bringsNodeBack);
+  const now = kept(wasAway ? context : await readAgain());
+  await verifyCluster(open, { context: now, quick: !wasAway && looksWell(open, now) });
 };
+
+const bringsNodeBack = ({ id, host: name, phase }: Step): boolean =>
+  phase === reconnect.id || [unitStep({ name }, kubelet), registerStep({ name }), revivedStep({ name }, 'node')].includes(id);
 
 /** The hosts are asked once more. Throws RESET_INCOMPLETE. */
 export const nothingIsLeft: Verification = async ({ steps, readAgain }, { emit }) => {

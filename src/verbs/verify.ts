@@ -5,6 +5,7 @@ import { checkCode } from '../checks/check.ts';
 import { glance, quickVerify, verify as everyCheck, type Answer, type VerifyOptions } from '../checks/verify/index.ts';
 import { COMING_UP, type VerifyContext } from '../checks/verify/verify.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
+import { keepingBackend } from '../phases/context/backends.ts';
 import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
 import { registeredNodes } from '../view/nodes.ts';
 import { runningOn } from '../view/running.ts';
@@ -88,6 +89,10 @@ export async function verifyCluster(open: OpenCluster, { context, quick }: { con
   if (error) throw error;
 }
 
+/** Whether a quick verification would pass. Nobody is told. */
+export const looksWell = (open: OpenCluster, context: Context): boolean =>
+  quickVerify({ ...verifyContext(open, { context, current: true }), emit: () => {} }).every(({ ok }) => ok !== 'fail');
+
 /** How the cluster is at this moment, within seconds whatever is wrong with it. */
 export const lookAt = (open: OpenCluster, known: Pick<Known, 'context' | 'problem'>): Promise<Answer[]> =>
   glance(verifyContext(open, { ...known, current: true }));
@@ -125,7 +130,7 @@ function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, 
   const hosts = judgedHosts(context);
   return {
     ...{ facts, states, versions, hostVersions, inventory, now, render, limit, runner, emit, stop, unread },
-    cluster: { ...context.cluster, hosts },
+    cluster: { ...(current ? keepingBackend(context) : context).cluster, hosts },
     leftOut: context.cluster.hosts
       .filter((host) => !hosts.includes(host) && !unread.some((one) => one.host.name === host.name))
       .map((host) => knownName(context, host) ?? host.name),

@@ -42,6 +42,8 @@ export interface Running {
   endpoint?: string | undefined;
   /** The cluster domain in its kubelet's file. */
   domain?: string | undefined;
+  /** The backend in the file of its flanneld. */
+  backend?: string | undefined;
   /** Seconds since its API server was started; undefined: none runs. */
   apiAge?: number | undefined;
 }
@@ -50,6 +52,7 @@ const VERSION = new RegExp(`^runs (${[...DAEMONS, ...COMPANIONS].join('|')}) (\\
 const FLAGS = Object.entries(FIXED).map(([flag, daemons]) => new RegExp(`^flag (?:${daemons.join('|')}) (${flag})=([\\w.:/-]{1,300})$`));
 const ENDPOINT = /^endpoint ([\w.-]{1,253})$/;
 const DOMAIN = /^domain ([\w.-]{1,253})$/;
+const BACKEND = /^backend ([\w-]{1,20})$/;
 const API_AGE = /^api-age (\d{1,10})$/;
 
 /** The inverse of the probe; a line of another form counts as not there. */
@@ -60,11 +63,10 @@ const read = once(({ probes }: HostState): Running => {
       const [, key, value] = form.exec(line) ?? [];
       return key === undefined ? [] : [[key, value!] as [string, string]];
     });
-  const [endpoint] = lines.flatMap((line) => ENDPOINT.exec(line)?.[1] ?? []);
-  const [domain] = lines.flatMap((line) => DOMAIN.exec(line)?.[1] ?? []);
-  const [apiAge] = lines.flatMap((line) => API_AGE.exec(line)?.[1] ?? []).map(Number);
+  const told = (form: RegExp): string[] => lines.flatMap((line) => form.exec(line)?.[1] ?? []);
+  const [[endpoint], [domain], [backend], [apiAge]] = [told(ENDPOINT), told(DOMAIN), told(BACKEND), told(API_AGE).map(Number)];
   const versions = Object.fromEntries(found(VERSION).filter(([, version]) => isVersion(version)));
-  return { versions, flags: Object.fromEntries(FLAGS.flatMap(found)), endpoint, domain, apiAge };
+  return { versions, flags: Object.fromEntries(FLAGS.flatMap(found)), endpoint, domain, backend, apiAge };
 });
 
 export function runningOn({ states }: Pick<Observed, 'states'>, host: string): Running {

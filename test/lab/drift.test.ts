@@ -110,6 +110,13 @@ describe('drift', () => {
     expect(await lab.on('w-1', `ls ${LEASES}`)).not.toMatch(new RegExp(`^${address}$`, 'm'));
   });
 
+  test('that has made a node NotReady is mended, and the node is given the time to tell so', async () => {
+    await lab.on('w-1', 'systemctl stop containerd');
+    await lab.kubectl('wait --for=condition=Ready=False node/w-1 --timeout=120s');
+    await lab.ok('repair', '--yes');
+    await lab.kubectl('wait --for=condition=Ready node/w-1 --timeout=0');
+  });
+
   test('a node that was deleted from the API is registered again, and its pods talk', async () => {
     await lab.kubectl('delete node w-1');
     // By hand that is half of it: flanneld goes on with a lease that nobody else knows of.

@@ -156,6 +156,10 @@ describe('a cluster and what belongs to it', () => {
     await writeFile(clusterFile, text.replace(/^spec:\n/m, '$&  network: { flannel: { backend: host-gw } }\n'));
     await refused('OUTAGE_NOT_ACCEPTED', ['plan', 'apply --yes']);
     await refused('BACKEND_SPLIT', ['apply --yes --limit w-1', 'apply --yes --limit w-1 --accept-outage', 'join w-1 --yes']);
+    expect((await lab.ok('status')).stdout).toContain(' is well');
+    // Pods talk while the API is down. The next apply starts it.
+    await lab.on('cp-1', 'systemctl stop kube-apiserver');
+    await refused('OUTAGE_NOT_ACCEPTED', ['apply --yes']);
   });
 
   test('has nothing of its former backend then, by which packets would go on as before', async () => {

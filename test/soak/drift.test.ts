@@ -1,3 +1,5 @@
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { sh } from '../../src/base/quote.ts';
 import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
@@ -32,6 +34,18 @@ test('pods of CoreDNS that have read an edited Corefile, and read no other, answ
   await lab.ok('repair', '--yes');
   expect((await verify(lab)).failed).toEqual({});
   expect((await lab.ok('status', '--drift')).stdout).toContain('No drift');
+});
+
+test('a label and a taint that have left the cluster file while the API was down are still known as ours', async () => {
+  const file = join(lab.directory, 'cluster.yaml');
+  const text = await readFile(file, 'utf8');
+  await writeFile(file, text.replace(/name: w-1,/, '$& labels: { slow: disk }, taints: ["slow=yes:PreferNoSchedule"],'));
+  await lab.ok('apply', '--yes');
+  await writeFile(file, text);
+  await lab.on('cp-1', 'systemctl stop kube-apiserver');
+  expect((await lab.ok('apply', '--yes')).stderr).toContain('no API server answers');
+  await lab.ok('apply', '--yes');
+  expect(await lab.kubectl("get node w-1 -o jsonpath='{.metadata.labels}{.spec.taints}'")).not.toContain('slow');
 });
 
 test('a pod that was taken off the bridge is named, though new ones work, and connected again', async () => {

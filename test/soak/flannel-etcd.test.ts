@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { ETCDCTL, etcdctlAt } from '../../src/components/etcd.ts';
 import { etcdStore } from '../../src/components/flanneld.ts';
 import { callEtcd, nested, range } from '../helpers/etcd-calls.ts';
+import { refused } from '../helpers/refused.ts';
 import { statusOf } from '../helpers/worker-credentials.ts';
 import { losePower, testLab, type TestLab } from '../helpers/lab.ts';
 
@@ -86,6 +87,15 @@ test('tells of the MAC address of a link that was made anew', async () => {
 timeout 60 sh -c "while [ \\$(systemctl show -P InvocationID flanneld) = $before ]; do sleep 0.5; done"`,
   );
   await lab.ok('verify');
+});
+
+test('gets another backend on all nodes at once, and only if the outage is accepted', async () => {
+  await writeFile(clusterFile, written.replace('store: etcd', 'store: etcd, backend: host-gw'));
+  await refused(lab, ['plan', 'apply --yes'], { code: 'OUTAGE_NOT_ACCEPTED' });
+  await refused(lab, ['apply --yes --limit cp-1 --accept-outage'], { code: 'BACKEND_SPLIT' });
+  await lab.ok('apply', '--yes', '--accept-outage');
+  await writeFile(clusterFile, written);
+  await lab.ok('apply', '--yes', '--accept-outage');
 });
 
 test('a node that is removed leaves no lease', async () => {

@@ -5,7 +5,7 @@ import { apiNames, controlPlanes, isControlPlane, isEtcdMember, isNode, isServer
 import type { Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
-import { nodesOfOtherBackends } from '../../phases/nodes.ts';
+import { nodesOfOtherBackends } from '../../phases/context/backends.ts';
 import { afterwards, memberOf } from '../../phases/remove/removal.ts';
 import { changesMinor } from '../../phases/rollout/away.ts';
 import { isLoaded } from '../../phases/rollout/turn.ts';
@@ -222,7 +222,7 @@ function endpointChanges(context: Context): SlipwayError[] {
 
 /** Nodes ignore the leases of another backend than their own: between those that have changed and those that have not, no packet of a pod passes. */
 function backendChanges(context: Context): SlipwayError[] {
-  const { cluster, outageAccepted = false } = context;
+  const { cluster } = context;
   const { backend } = cluster.network.flannel;
   const changing = nodesOfOtherBackends(context);
   if (changing.length === 0) return [];
@@ -237,12 +237,13 @@ function backendChanges(context: Context): SlipwayError[] {
         hint: 'all nodes change to another backend together: run it without --limit, when all of them can be reached',
       }),
     ];
-  if (outageAccepted) return [];
+  // Who restores has accepted more than that.
+  if (context.outageAccepted || context.restoring) return [];
   return [
     new SlipwayError(`${what}: while they change, pods on different nodes do not reach each other`, {
       code: 'OUTAGE_NOT_ACCEPTED',
       category: 'refused',
-      hint: 'all nodes change at once, in some seconds; if that may be, add --accept-outage',
+      hint: 'all nodes change at once, in some seconds; if that may be: slipway apply --accept-outage',
     }),
   ];
 }

@@ -7,10 +7,11 @@ import { controlPlanes, etcdMembers, isServer } from '../../components/topology.
 import type { Host } from '../../config/cluster.ts';
 import type { Step } from '../../engine/step.ts';
 import { isBare, plannedHosts, type Context } from '../../phases/context/context.ts';
-import { leftUnlabelled } from '../../phases/nodes.ts';
+import { leftUnlabelled, observerOf } from '../../phases/nodes.ts';
 import { isLoaded } from '../../phases/rollout/turn.ts';
 import { unitStep } from '../../phases/steps/step-ids.ts';
 import { hasData, quorumOf } from '../../view/members.ts';
+import { nodesThatHadApi, registeredNodes } from '../../view/nodes.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 import { debtOf, debtText, readDebts } from '../owed.ts';
 
@@ -38,6 +39,16 @@ export function warnOfUnlabelled(context: Context, { emit }: OpenCluster): void 
     code: 'warning',
     message: `labels and taints of ${unlabelled.join(', ')} are not set: that is done through a control plane, and --limit has none`,
     hint: `run slipway apply afterwards, or --limit ${[observer, ...unlabelled].join(',')}`,
+  });
+}
+
+/** Says that a plan may lack what only the API could tell. */
+export function warnOfSilentApi(context: Context, { emit }: OpenCluster): void {
+  if (context.restoring || !observerOf(context) || registeredNodes(context) !== undefined || nodesThatHadApi(context).length === 0) return;
+  emit({
+    code: 'warning',
+    message: 'no API server answers: add-ons, manifests, labels and taints that have left the cluster file are not seen, and stay',
+    hint: 'when one answers again, slipway plan shows whether there are any',
   });
 }
 

@@ -1,6 +1,7 @@
 # Functions for labels and taints of nodes, which go through the API: a kubelet may not set them itself.
 #
-# `s_untaint TAINT NODE...` takes a taint away. `s_record KEYS NODE...` notes in the ConfigMap RECORD what of the nodes' labels and taints is ours.
+# `s_untaint TAINT NODE...` takes a taint away. `s_record KEYS NODE...` notes in the ConfigMap RECORD what of the nodes' labels and taints is ours;
+# `s_record_new` does so for those of which it has nothing yet.
 
 s_kubectl() { $KUBECTL "$@" </dev/null; }
 s_untaint() {
@@ -16,4 +17,10 @@ s_record() {
   # An argument has 128 KiB at most: execve(2).
   printf '{%s}' "$s_data" | $KUBECTL -n kube-system patch configmap "$RECORD" --type merge --patch-file /dev/stdin ||
     printf '{"apiVersion":"v1","kind":"ConfigMap",%s}' "$s_data" | $KUBECTL -n kube-system create --validate=false -f -
+}
+s_record_new() {
+  s_keys=$1; shift
+  s_known=$(s_kubectl -n kube-system get configmap "$RECORD" --ignore-not-found -o go-template='{{range $node, $_ := .data}}{{println $node}}{{end}}') || return
+  s_new=$(printf '%s\n' "$@" | grep -vxF -e "$s_known") || return 0
+  s_record "$s_keys" $s_new
 }

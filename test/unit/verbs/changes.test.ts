@@ -278,9 +278,20 @@ describe('what a running cluster cannot change', () => {
     test('cuts pods off from each other, which somebody must accept', () => {
       expect(refusals(changed('vxlan'))).toEqual([]);
       expect(refusals(changed('host-gw'))).toEqual([
-        'OUTAGE_NOT_ACCEPTED network.flannel.backend is host-gw, and cp-1, w-1 and w-2 have another one: while they change, pods on different nodes do not reach each other -> all nodes change at once, in some seconds; if that may be, add --accept-outage',
+        'OUTAGE_NOT_ACCEPTED network.flannel.backend is host-gw, and cp-1, w-1 and w-2 have another one: while they change, pods on different nodes do not reach each other -> all nodes change at once, in some seconds; if that may be: slipway apply --accept-outage',
       ]);
       expect(refusals({ ...changed('host-gw'), outageAccepted: true })).toEqual([]);
+    });
+
+    test('is told by the file of a flanneld that runs, where the API does not tell it', () => {
+      const told = (active: string): Context => {
+        const of = running(contextOf('  network: { flannel: { backend: host-gw } }'), (text) => `${text}\nbackend vxlan`);
+        const unit = { loaded: true, enabled: true, active, needsReload: false, restarts: 0, digest: 'a' };
+        return { ...of, states: { ...of.states, 'w-1': { ...of.states['w-1']!, units: { 'flanneld.service': unit } } } };
+      };
+      expect(refusals(told('active'))).toEqual([expect.stringMatching(/^OUTAGE_NOT_ACCEPTED .* and w-1 has another one/)]);
+      expect(refusals(told('activating'))).toEqual([]);
+      expect(refusals({ ...told('active'), restoring: true })).toEqual([]);
     });
 
     test('is for all nodes or none, whoever accepts what', () => {
