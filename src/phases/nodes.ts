@@ -5,14 +5,14 @@ import { several } from '../base/words.ts';
 import { flanneld } from '../components/flanneld.ts';
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { kubelet } from '../components/kubelet.ts';
-import { BRIDGE, controlPlanes, etcdMembers, isControlPlane, isNode, KUBECTL, leasesInEtcd, nodeTaints } from '../components/topology.ts';
+import { BRIDGE, controlPlanes, isControlPlane, isNode, KUBECTL, leasesInEtcd, nodeTaints } from '../components/topology.ts';
 import { contains, isIPv4 } from '../config/addresses.ts';
 import { CONTROL_PLANE_TAINT, taintText } from '../config/taints.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { digestOfWish } from '../engine/plan.ts';
 import { stepId, waiting, type Desired, type ScriptAction } from '../engine/step.ts';
-import { hasData } from '../view/members.ts';
+import { etcdHasData } from '../view/members.ts';
 import { hasSettings, keysOf, linesOf, NODES_PROBE, nodesFrom, NODES_RECORD, registeredNodes, type NodeSettings } from '../view/nodes.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
 import { inBursts } from './steps/in-bursts.ts';
@@ -222,7 +222,7 @@ function applySettings(context: Context, { hosts, left }: Alike): ScriptAction {
   const labels = [...settings.labels, ...left.filter((key) => !key.includes(':')).map((key) => `${key}-`)];
   const gone = left.filter((key) => key.includes(':')).map((key) => `${key}-`);
   // What a record has that could not be read may be left on the node: the next plan must still find it.
-  const isUnread = registeredNodes(context) === undefined && etcdMembers(context.cluster).some((host) => hasData(context, host));
+  const isUnread = registeredNodes(context) === undefined && etcdHasData(context);
   return {
     kind: 'script',
     each: hosts.map(({ name }) => name),

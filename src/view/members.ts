@@ -3,7 +3,7 @@ import { SlipwayError } from '../base/errors.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { list } from '../base/words.ts';
 import { DATA, ETCDCTL, HAS_SERVED, LOCAL_ETCDCTL } from '../components/etcd.ts';
-import { BIN, controlPlanes, nodeAddress, servers } from '../components/topology.ts';
+import { BIN, controlPlanes, etcdMembers, nodeAddress, servers } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { readAnswer } from './answer.ts';
 import type { Observed } from './observed.ts';
@@ -56,6 +56,9 @@ const linesFrom = ({ states }: Pick<Observed, 'states'>, { name }: Host): string
   (states[name]?.probes[MEMBERS_PROBE.name] ?? '').split('\n');
 
 export const hasData = (observed: Pick<Observed, 'states'>, host: Host): boolean => linesFrom(observed, host).includes('data');
+
+/** Whether any member that was read has. */
+export const etcdHasData = (observed: Observed): boolean => etcdMembers(observed.cluster).some((host) => hasData(observed, host));
 
 /** Whether etcd takes no more writes: its quota is used up, or was and nobody has told it that there is room again. */
 export const lacksSpace = (observed: Pick<Observed, 'states'>, host: Host): boolean => linesFrom(observed, host).includes('NOSPACE');

@@ -2,12 +2,12 @@ import { SlipwayError } from '../../base/errors.ts';
 import { list } from '../../base/words.ts';
 import { etcd } from '../../components/etcd.ts';
 import { kubelet } from '../../components/kubelet.ts';
-import { controlPlanes, etcdMembers, isEtcdMember, isNode } from '../../components/topology.ts';
+import { controlPlanes, isEtcdMember, isNode } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { wantedDigest } from '../../engine/plan.ts';
 import type { Desired, Step } from '../../engine/step.ts';
 import { isBare, plannedHosts, type Context } from '../context/context.ts';
-import { hasData } from '../../view/members.ts';
+import { etcdHasData } from '../../view/members.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { unitStep } from './step-ids.ts';
 
@@ -59,7 +59,7 @@ export function refuseLostMembers(context: Context): void {
 /** Without an API nothing tells a host that was installed anew from one that is yet to come, and nodes have nobody to register with. Throws NO_CONTROL_PLANE (refused). */
 export function refuseLostControlPlanes(context: Context): void {
   const planes = controlPlanes(context.cluster);
-  if (!planes.every((host) => isBare(context, host)) || !etcdMembers(context.cluster).some((host) => hasData(context, host))) return;
+  if (!planes.every((host) => isBare(context, host)) || !etcdHasData(context)) return;
   throw new SlipwayError(`no control plane is installed: there is nothing of the cluster on ${list(planes.map(({ name }) => name))}`, {
     code: 'NO_CONTROL_PLANE',
     category: 'refused',

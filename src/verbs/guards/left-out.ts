@@ -10,7 +10,7 @@ import { isBare, plannedHosts, type Context } from '../../phases/context/context
 import { leftUnlabelled, observerOf } from '../../phases/nodes.ts';
 import { isLoaded } from '../../phases/rollout/turn.ts';
 import { unitStep } from '../../phases/steps/step-ids.ts';
-import { hasData, quorumOf } from '../../view/members.ts';
+import { etcdHasData, quorumOf } from '../../view/members.ts';
 import { nodesThatHadApi, registeredNodes } from '../../view/nodes.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 import { debtOf, debtText, readDebts } from '../owed.ts';
@@ -65,7 +65,7 @@ export function refuseWithoutFounders(steps: readonly Step[], context: Context):
   const members = etcdMembers(context.cluster);
   const absent = members.filter(isLeftOut);
   const quorum = quorumOf(members.length);
-  const lacksEtcd = members.length - absent.length < quorum && !members.some((host) => hasData(context, host));
+  const lacksEtcd = members.length - absent.length < quorum && !etcdHasData(context);
   const lacksApi = starts(kubelet) && controlPlanes(context.cluster).every(isLeftOut);
   if (!lacksApi && !(lacksEtcd && (starts(etcd) || starts(kubelet)))) return;
   const missing = [...new Set([...(lacksEtcd ? absent : []), ...(lacksApi ? controlPlanes(context.cluster) : [])])].map(({ name }) => name);
