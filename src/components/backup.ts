@@ -18,18 +18,20 @@ const AT_BOOT = `${UNITS}/timers.target.wants/${BACKUP_TIMER}`;
 /** One file: the state directory as it was last copied here, encrypted. */
 export const STATE_COPIES = '/var/lib/slipway/state';
 /** What came of the last backups that this host has made. */
-const RESULTS = '/var/lib/slipway/backup';
+export const RESULTS = '/var/lib/slipway/backup';
 
 /**
  * Prints `timer active` where there is a timer, and `service activating` while a backup is being made; `success SECONDS BYTES PATH` of the last one, and
- * `failure SECONDS WHY` when one that was begun later did not come to a good end; times are in seconds since 1970.
+ * `failure SECONDS WHY` when one that was begun later did not come to a good end; times are in seconds since 1970. Prints `state behind` where the
+ * state directory was not copied here since the recipients were written: it may be for other keys.
  */
 export const BACKUP_PROBE = {
   name: 'backup',
   script: `[ -e ${TIMER_FILE} ] || exit
 echo "timer $(systemctl is-active ${BACKUP_TIMER})"
 echo "service $(systemctl is-active ${SERVICE})"
-for s_r in success failure; do sed "s/^/$s_r /;q" ${RESULTS}/$s_r 2>/dev/null; done`,
+for s_r in success failure; do sed "s/^/$s_r /;q" ${RESULTS}/$s_r 2>/dev/null; done
+for s_r in ${STATE_COPIES}/*.age; do [ -e "$s_r" ] && [ ! ${RECIPIENTS} -nt "$s_r" ] || echo 'state behind'; done`,
 };
 
 export const START_TIMER = startTimer(BACKUP_TIMER, SERVICE);

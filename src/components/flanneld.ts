@@ -61,6 +61,9 @@ const LINKS = Object.values(flannelLinks).filter((link) => link !== undefined);
 /** Bytes that flanneld takes off the MTU which it is given, before pods get it (flannel 0.28, pkg/backend). The other backends are given none. */
 const TAKEN_OFF: Partial<Record<keyof typeof flannelLinks, number>> = { vxlan: 50, wireguard: 80 };
 
+/** The MTU of the cluster file by that of net-conf.json, in bytes. */
+export const podMtu = (backend: keyof typeof flannelLinks, given: number): number => given - (TAKEN_OFF[backend] ?? 0);
+
 /** What net-conf.json is made of. */
 export function flannelConfig(cluster: Cluster): Readonly<Record<string, unknown>> {
   const { podCidr, nodeCidrMaskSize, flannel } = cluster.network;

@@ -6,6 +6,7 @@ import { BIN, isNode, nodeAddress, nodeApiServer, UNITS } from './topology.ts';
 
 /** Where kube-bench looks for it. */
 export const PROXY_KUBECONFIG = '/etc/kubernetes/proxy.conf';
+export const PROXY_UNIT_FILE = `${UNITS}/kube-proxy.service`;
 export const PROXY_METRICS_PORT = 10249;
 /** Has the addresses of all Services in the mode ipvs. */
 export const IPVS_LINK = 'kube-ipvs0';
@@ -41,7 +42,7 @@ export const kubeProxy: Component = {
   summary: 'Makes Service addresses work on every node.',
   runsOn: isNode,
   rollout: 'batches',
-  ownedPaths: [`${UNITS}/kube-proxy.service`],
+  ownedPaths: [PROXY_UNIT_FILE],
   leaves: {
     links: [IPVS_LINK],
     chains: ['KUBE'],
@@ -63,7 +64,7 @@ export const kubeProxy: Component = {
       certificates: [clientCertificate(identity)],
       unit: {
         name: 'kube-proxy.service',
-        path: `${UNITS}/kube-proxy.service`,
+        path: PROXY_UNIT_FILE,
         template: 'kube-proxy/kube-proxy.service.hbs',
         data: { binary: `${BIN}/kube-proxy`, left: LEFT[cluster.network.proxy.mode] },
         reads: ['authority:kubernetes'],

@@ -13,6 +13,7 @@ import { BIN, isControlPlane, isNode, nodeAddress, nodeApiServer, nodeTaints, PK
 /** Renewed by the kubelet itself: certificate and key of `system:node:NAME`. */
 export const KUBELET_IDENTITY = '/var/lib/kubelet/pki/kubelet-client-current.pem';
 export const KUBELET_KUBECONFIG = '/etc/kubernetes/kubelet.conf';
+export const KUBELET_CONFIG = '/var/lib/kubelet/config.yaml';
 /** A link to the log of each container. */
 export const LOG_LINKS = '/var/log/containers';
 
@@ -77,7 +78,7 @@ export const kubelet: Component = {
   summary: 'The agent that runs a node’s pods.',
   runsOn: isNode,
   rollout: 'batches',
-  ownedPaths: ['/var/lib/kubelet/config.yaml', DROP_INS, `${UNITS}/kubelet.service`, LOGIND_FILE],
+  ownedPaths: [KUBELET_CONFIG, DROP_INS, `${UNITS}/kubelet.service`, LOGIND_FILE],
   sharedPaths: ['/var/lib/kubelet'],
   leaves: { chains: ['KUBE'], data: ['/var/lib/kubelet', '/var/log/pods'], mounts: ['/var/lib/kubelet/*'] },
   declare({ cluster, host, facts, versions }) {
@@ -94,7 +95,7 @@ export const kubelet: Component = {
       files: [
         kubeconfig(identity),
         {
-          path: '/var/lib/kubelet/config.yaml',
+          path: KUBELET_CONFIG,
           from: {
             template: 'kubelet/config.yaml.hbs',
             data: {
@@ -169,7 +170,7 @@ export const kubelet: Component = {
         // Of another signer it needs another identity.
         reads: ['authority:kubernetes', 'signer:kubelet-client'],
         flags: [
-          { name: 'config', value: '/var/lib/kubelet/config.yaml' },
+          { name: 'config', value: KUBELET_CONFIG },
           { name: 'config-dir', value: DROP_INS },
           { name: 'kubeconfig', value: KUBELET_KUBECONFIG },
           { name: 'node-ip', value: nodeAddress(host) },

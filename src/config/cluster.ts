@@ -1,4 +1,9 @@
 import type { ArtefactName } from './artefact-names.ts';
+
+export const PROXY_MODES = ['iptables', 'nftables', 'ipvs'] as const;
+/** The default of `api.endpoint.noticeSeconds`. */
+export const NOTICE_SECONDS = 30;
+
 /** The cluster as the rest of the program sees it: every default applied, everything that the file alone can tell checked. */
 export interface Cluster {
   name: string;
@@ -12,7 +17,7 @@ export interface Cluster {
     nodeCidrs: readonly string[];
     clusterDomain: string;
     flannel: { backend: 'vxlan' | 'host-gw' | 'wireguard' | 'udp'; store: 'kubernetes' | 'etcd'; mtu?: number | undefined };
-    proxy: { mode: 'iptables' | 'nftables' | 'ipvs' };
+    proxy: { mode: (typeof PROXY_MODES)[number] };
     forwarding: 'scoped' | 'accept';
     /** Whether pods reach the metadata address of a cloud. */
     metadataAccess: boolean;

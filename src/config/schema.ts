@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { ARTEFACT_NAMES } from './artefact-names.ts';
+import { NOTICE_SECONDS, PROXY_MODES } from './cluster.ts';
 import { COMPONENT_NAMES } from './component-names.ts';
 import * as fields from './fields.ts';
 
@@ -97,7 +98,7 @@ const endpoint = z.strictObject({
     .int()
     .min(1)
     .max(60)
-    .default(30)
+    .default(NOTICE_SECONDS)
     .describe(
       'How long it may take your load balancer to notice that an API server is gone or back: an API server that restarts serves on for so long, and the next one waits as long for it.',
     ),
@@ -139,7 +140,7 @@ const network = z.strictObject({
     .describe('The pod network.'),
   proxy: z
     .strictObject({
-      mode: z.enum(['iptables', 'nftables', 'ipvs']).default('iptables').describe('How kube-proxy programs services.'),
+      mode: z.enum(PROXY_MODES).default('iptables').describe('How kube-proxy programs services.'),
     })
     .prefault({})
     .describe('kube-proxy.'),

@@ -85,7 +85,7 @@ export async function stepsBatch(steps: readonly Step[], options: BatchOptions):
       const all = steps.filter((each) => each.change === change);
       text += opening(all, index);
     }
-    const shell = (change === undefined ? '' : keep(step)) + shellFor(step.action, bytes);
+    const shell = (change === undefined ? '' : keep(step)) + shellFor(step.action, bytes) + forgetting(step);
     text += `\ns_begin ${index} ${sh`${step.id}`}\n${claiming(steps, index)}( set -e\n${shell}\n)${bytes.length === 0 ? ' </dev/null' : ''}\ns_end ${index} $? ${sh`${step.id} ${wantedDigest(step)}`}\n`;
     if (change !== undefined && steps[index + 1]?.change !== change) text += 's_close\n';
   }
@@ -160,3 +160,5 @@ async function bytesFor({ action }: Step, options: BatchOptions): Promise<Buffer
     throw bug(`nobody has the bytes of ${(action as ScriptAction).stdin!.join(', ')}`);
   return found;
 }
+
+const forgetting = ({ undoes = [] }: Step): Shell => (undoes.length === 0 ? '' : sh`\nprintf ${`${NEVER} %s\\n`} ${undoes} >>${RECORD}`);

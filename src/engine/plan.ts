@@ -162,6 +162,8 @@ function lasting(action: Desired['action']): unknown {
       return { ...action, shared: undefined };
     case 'unit':
       return { ...action, clients: undefined };
+    case 'script':
+      return { ...action, done: action.done && { ...action.done, stamp: undefined } };
     default:
       return action;
   }

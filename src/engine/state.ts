@@ -108,7 +108,7 @@ export const VAR = '/var/lib/slipway';
 export const KEPT = `${VAR}/change`;
 /** What was done, a line for each step: digest and id. The last one of an id counts. */
 export const RECORD = `${VAR}/wanted`;
-/** In the place of a digest: the step was done for the first time, and put back. */
+/** In the place of a digest: the step was done for the first time and put back, or was undone. */
 export const NEVER = '0'.repeat(16);
 /** Where what holds only until the next boot lives: locks, digests of oneshot units. */
 export const RUN = '/run/slipway';

@@ -95,8 +95,11 @@ export interface UnitAction {
 export interface ScriptAction {
   kind: 'script';
   script: Shell;
-  /** The probe that tells whether it is done, and the lines that it prints then. Without it the step runs whenever it is planned. */
-  done?: { probe: string; lines: readonly string[] };
+  /**
+   * The probe that tells whether it is done, and the lines that it prints then. Without it the step runs whenever it is planned. `stamp`: the first word
+   * of the lines that only record what it was done with, as a digest does: no reason names them.
+   */
+  done?: { probe: string; lines: readonly string[]; stamp?: string };
   /** References whose bytes the script reads on its standard input, one after the other. */
   stdin?: readonly string[];
   /** The hosts that it is done for together, its arguments ("$@"). It goes on without those on which something failed that it needs. */
@@ -173,6 +176,8 @@ export interface Desired {
   onlyIfAny?: readonly StepId[];
   /** Planned only because something that was so is not any more: never a wish of the cluster file. */
   drift?: boolean;
+  /** It takes away what these steps of its host have brought, and the host forgets them: to want them again is a change, and so is this step. */
+  undoes?: readonly StepId[];
   /** What the phase itself saw to be otherwise: it is planned for this too. */
   found?: string;
   /** Shell text that changes nothing and prints what the step would change, as a unified diff. For a reader: see readDiffs. */

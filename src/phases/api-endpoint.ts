@@ -13,19 +13,20 @@ import {
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { flanneld } from '../components/flanneld.ts';
 import { kubelet } from '../components/kubelet.ts';
-import { API_PORT, controlPlanes, isEtcdMember, KUBECTL, leasesInEtcd, nodeApiServer, noticeSeconds } from '../components/topology.ts';
+import { API_PORT, controlPlanes, isEtcdMember, leasesInEtcd, nodeApiServer, noticeSeconds } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired, type StepId } from '../engine/step.ts';
 import { SERVER_STATES } from '../view/endpoint-servers.ts';
 import { isBare, plannedHosts, wasRead, type Context } from './context/context.ts';
 import { memberLists } from './control-plane.ts';
+import { recordedOf } from './steps/drift.ts';
 import { install, type Installation } from './steps/install.ts';
 import { observerOf } from './nodes.ts';
 import { ready } from './ready.ts';
 import { rolledOut } from './rollout/index.ts';
 import { hasGate } from './rollout/one-by-one.ts';
-import { isLoaded, nodesFirst, serves } from './rollout/turn.ts';
+import { isLoaded, nodesFirst, READYZ, serves } from './rollout/turn.ts';
 import { apiStep, balancerStep, readyStep, reloadStep, servesStep, trustStep, unitStep } from './steps/step-ids.ts';
 
 export const apiEndpoint: Phase<Context> = {
@@ -56,7 +57,7 @@ function balancerGate(context: Context): Desired[] {
       summary: `wait until the load balancer at ${url} leads to an API server`,
       action: {
         kind: 'wait',
-        condition: KUBECTL + sh` --server=${url} get --raw /readyz --request-timeout=5s || { echo ${advice}; exit 1; }`,
+        condition: READYZ + sh` --server=${url} || { echo ${advice}; exit 1; }`,
         timeoutSeconds: noticeSeconds(context.cluster) + PATIENCE,
       },
       lane: 'reloads',
@@ -75,6 +76,7 @@ const withdrawals = (context: Context): Desired[] =>
       host: host.name,
       summary: 'take its own load balancer away',
       action: { kind: 'script', script: WITHDRAW_ENDPOINT },
+      undoes: recordedOf(context, host, component),
       lane: 'reloads',
       // Gates ask the API servers with its certificate.
       after: [readyStep(host), servesStep(host, kubeApiserver)],
@@ -111,10 +113,13 @@ export function endpointLists(context: Context, { hosts, changed }: { hosts: rea
 
 /** etcd's members stand in flanneld's unit: nodes have their turns for it, and their gates, with what they have. */
 function storeLists(context: Context): Desired[] {
-  const stores = install(context, flanneld).map(({ inputs, ...rest }) => ({ ...rest, inputs: inputs.slice(-1) }));
+  const stores = install(context, flanneld).map(({ inputs, ...rest }) => ({ ...rest, inputs: inputs.filter(isRendered) }));
   const gates = ready.plan(context).filter(({ action }) => action.kind === 'wait');
   return [...stores.flatMap(rolledOut(context)), ...gates].map(onItsOwn);
 }
+
+/** A unit that has started counts as running with all of these. */
+const isRendered = ({ action }: Desired): boolean => action.kind === 'file' && 'text' in action.content;
 
 const isList = ({ action }: Desired): boolean => action.kind === 'file' && action.path === CONFIG;
 

@@ -1,11 +1,12 @@
 import { sh } from '../base/quote.ts';
-import { backup as component, BACKUP_PROBE, BACKUP_TIMER, DIRECTORY, START_TIMER, TIMER_FILE } from '../components/backup.ts';
+import { backup as component, BACKUP_PROBE, BACKUP_TIMER, DIRECTORY, RESULTS, START_TIMER, TIMER_FILE } from '../components/backup.ts';
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { controlPlanes } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
+import { recordedOf } from './steps/drift.ts';
 import { installOn } from './steps/install.ts';
 import { fileStep, servesStep, unitStep } from './steps/step-ids.ts';
 
@@ -16,7 +17,7 @@ export const backup: Phase<Context> = {
   plan: (context) =>
     plannedHosts(context).flatMap((host): Desired[] => {
       const [installation] = installOn(context, host, component);
-      if (installation === undefined) return stateOf(context, host).files[TIMER_FILE] === undefined ? [] : [withdrawal(host)];
+      if (installation === undefined) return stateOf(context, host).files[TIMER_FILE] === undefined ? [] : [withdrawal(context, host)];
       const after = versionServes(context);
       const inputs = installation.inputs.filter((step) => !isLost(context, step)).map((step) => waiting(step, { after }));
       return [
@@ -53,17 +54,19 @@ function leftovers(context: Context, host: Host, inputs: readonly Desired[]): De
       host: host.name,
       summary: 'delete what belongs to places that get no backups any more',
       action: { kind: 'script', script: sh`rm -f ${found}` },
+      undoes: found.map((path) => fileStep(host, component, path)),
     },
   ];
 }
 
-/** Backups that were made stay. */
-const withdrawal = ({ name }: { name: string }): Desired => ({
-  id: stepId(name, component.name, 'withdraw'),
-  host: name,
+/** Backups that were made stay, and so does the program that has encrypted them. */
+const withdrawal = (context: Context, host: Host): Desired => ({
+  id: stepId(host.name, component.name, 'withdraw'),
+  host: host.name,
   summary: 'take its scheduled backups away; those that it has made stay',
   action: {
     kind: 'script',
-    script: sh`systemctl stop ${BACKUP_TIMER}\nrm -rf ${component.ownedPaths}\nsystemctl daemon-reload`,
+    script: sh`systemctl stop ${BACKUP_TIMER}\nrm -rf ${component.ownedPaths} ${RESULTS}\nsystemctl daemon-reload`,
   },
+  undoes: recordedOf(context, host, component).filter((id) => !id.endsWith('/link/age')),
 });

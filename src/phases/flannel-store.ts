@@ -53,6 +53,7 @@ export const flannelStore: Phase<Context> = {
               ...[...all, etcdStore.user].map((name) => `user ${name}`),
               ...['authentication true', `writes ${etcdStore.prefix}/subnets`, `config ${sha256Of(config)}`],
             ],
+            stamp: 'config',
           },
         },
       } satisfies Desired,

@@ -1,7 +1,7 @@
 import { groupBy } from '../base/group.ts';
 import { sh, type Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
-import { several } from '../base/words.ts';
+import { list, several } from '../base/words.ts';
 import { flanneld } from '../components/flanneld.ts';
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { kubelet } from '../components/kubelet.ts';
@@ -62,7 +62,7 @@ function settingSteps(context: Context, observer: Host, { hosts: all, left }: Al
   const stepFor = (hosts: readonly Host[], slug: string): Desired => ({
     id: stepId(observer.name, 'nodes', slug),
     host: observer.name,
-    summary: `set labels and taints of ${several(hosts.map(({ name }) => name))}`,
+    summary: `set labels and taints of ${several(hosts.map(({ name }) => name))}${left.length > 0 ? `, and take off ${list(left)}` : ''}`,
     action: applySettings(context, { hosts, left }),
     wanted: wishFor(hosts),
     // A node whose units do not come up is left out, and the others have theirs.
@@ -234,6 +234,6 @@ function applySettings(context: Context, { hosts, left }: Alike): ScriptAction {
       ...gone.map((taint) => untilDone(sh`s_untaint ${taint} "$@"`, 60)),
       untilDone((isUnread ? 's_record_new' : 's_record') + sh` ${keysOf(settings).join(' ')} "$@"`, 60),
     ].join('\n'),
-    done: { probe: NODES_PROBE.name, lines: hosts.flatMap(({ name }) => linesOf(name, settings)) },
+    done: { probe: NODES_PROBE.name, lines: hosts.flatMap(({ name }) => linesOf(name, settings)), stamp: 'ours' },
   };
 }

@@ -14,6 +14,7 @@ import { OPT } from '../engine/state.ts';
 import { stepId, waiting, type Desired } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { artefactVersion } from './deliver-artifacts.ts';
+import { recordedOf } from './steps/drift.ts';
 import { install, installOn, stepsOf, type Installation } from './steps/install.ts';
 import { rolledOut } from './rollout/index.ts';
 import { deliveryStep, fileStep, remadeStep, unitStep } from './steps/step-ids.ts';
@@ -43,13 +44,15 @@ function formerMirrors(context: Context, { host, inputs }: Installation): Desire
     return id in recorded && !inputs.some((step) => step.id === id);
   });
   if (former.length === 0) return [];
+  const directories = former.map((path) => posix.dirname(path));
   return [
     {
       id: stepId(host.name, containerd.name, 'former-mirrors'),
       host: host.name,
       summary: `take away the mirrors of ${list(former.map((path) => path.split('/').at(-2)!))}`,
       // A directory hides certs.d/_default, even an empty one.
-      action: { kind: 'script', script: sh`rm -f ${former} && { rmdir ${former.map((path) => posix.dirname(path))} 2>/dev/null || :; }` },
+      action: { kind: 'script', script: sh`rm -f ${former}\nrmdir ${directories} 2>/dev/null || :` },
+      undoes: recordedOf(context, host, containerd).filter((id) => [...former, ...directories].some((path) => id.endsWith(path))),
     },
   ];
 }
@@ -59,7 +62,7 @@ function dnsCacheOn(context: Context, host: Host): Desired[] {
   // At once, so that the kubelet notices what comes into them.
   const directories = wanted.filter(({ action }) => action.kind === 'directory');
   const needs = directories.map(({ id }) => id);
-  if (wanted.length > 0 || context.keepsSpecifications || stateOf(context, host).files[DNS_CACHE_FILE] === undefined)
+  if (wanted.length > 0 || stateOf(context, host).files[DNS_CACHE_FILE] === undefined)
     return wanted.map((step) => (directories.includes(step) ? step : waiting({ ...step, lane: 'images' }, { needs })));
   return [
     {
@@ -69,6 +72,7 @@ function dnsCacheOn(context: Context, host: Host): Desired[] {
       // Preflight has seen that no pod asks it. Its address stays until the next boot: what is sent there all the same does not leave the node.
       // The directory may have static pods of the user's.
       action: { kind: 'script', script: sh`rm -f ${DNS_CACHE_FILE}\nrmdir ${dnsCache.ownedPaths} 2>/dev/null || :` },
+      undoes: recordedOf(context, host, dnsCache),
       lane: 'images',
     },
   ];

@@ -4,7 +4,7 @@ import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { endedUnits } from './issue-certificates.ts';
-import { isRecordOf } from './steps/drift.ts';
+import { isAsRecorded } from './steps/drift.ts';
 import { installOn } from './steps/install.ts';
 import { runsAgainStep } from './steps/step-ids.ts';
 import { isStopped, untilRunning } from './rollout/turn.ts';
@@ -22,7 +22,7 @@ export const startStopped: Phase<Context> = {
         const { recorded, units } = stateOf(context, host);
         // Without new certificates it would not come up: see revive.ts.
         if (endedUnits(context).get(host.name)?.includes(name)) return [];
-        const wasStarted = recorded[start.id] !== undefined && !isRecordOf(recorded[start.id]!, start);
+        const wasStarted = start.id in recorded && !isAsRecorded(context, start);
         if (!wasStarted || !isStopped(context, host, name)) return [];
         const again = stepId(host.name, component.name, 'start-again');
         return [

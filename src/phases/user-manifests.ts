@@ -46,6 +46,7 @@ export const userManifests: Phase<Context> = {
         done: {
           probe: OBJECTS_PROBE.name,
           lines: [`manifests ${digest}`, ...manifests.lasting.map((object) => `object ${presence(asKept(object))}`)],
+          stamp: 'manifests',
         },
       },
       // The cluster knows it whichever control plane has applied them.

@@ -4,6 +4,7 @@ import { list } from '../base/words.ts';
 import { asFarAsKnown } from '../components/declare.ts';
 import { OPERATOR } from '../engine/step.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
+import { keepingSettings } from '../phases/context/settings.ts';
 import { certificatesOf } from '../phases/issue-certificates.ts';
 import { signsElsewhere } from '../pki/rotation.ts';
 import type { AuthorityRecord } from '../pki/types.ts';
@@ -53,7 +54,7 @@ export function namedCertificates(context: Context, names: readonly string[]): R
 
 /** Every certificate as its host has it, whatever the state directory says of it; the first to end first. */
 export async function certificates(open: OpenCluster): Promise<CertificatesReport> {
-  const { context } = await open.gather({ without: 'telling' });
+  const context = keepingSettings((await open.gather({ without: 'telling' })).context);
   const { cluster, inventory, now, unread = [] } = context;
   const timed = (notAfter: number): Pick<CertificateStatus, 'ends' | 'days'> => ({
     ends: new Date(notAfter).toISOString(),

@@ -24,7 +24,7 @@ export async function join(open: OpenCluster, { edit, ...options }: JoinOptions)
   const pipeline = applying(open, {
     ...options,
     playbook,
-    keepsVersions: true,
+    keepsWhatRuns: true,
     whom: { reach },
     wider: (context) => (reach.beside === 'observer' && isFromElsewhere(context) ? { reach: { beside: 'all' } } : undefined),
   });

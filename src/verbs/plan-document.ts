@@ -169,6 +169,7 @@ const step = z
       .exactOptional()
       .describe('Shell text that changes nothing and prints what the step would change in the cluster, as a unified diff.'),
     accompanies: z.literal(true).exactOptional().describe('It is planned because of other steps, and never alone: a wait after a restart.'),
+    undoes: z.array(z.string()).exactOptional().describe('Ids of earlier steps whose work it takes away: the host forgets them.'),
     wanted: z
       .string()
       .exactOptional()

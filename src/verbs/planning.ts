@@ -7,7 +7,7 @@ import { readDiffs, type Diffs } from '../engine/current.ts';
 import type { Playbook } from '../engine/phase.ts';
 import { preparePlan, type Gathered } from '../engine/pipeline.ts';
 import type { Context } from '../phases/context/context.ts';
-import { keepingVersions } from '../phases/context/versions.ts';
+import { keepingWhatRuns } from '../phases/context/settings.ts';
 import { artefactsToFetch } from '../phases/fetch-artifacts.ts';
 import { namedCertificates } from './certificates.ts';
 import { checkFlags, fetchAndCheckFlags, uncheckedWarning, type Unchecked } from './check-flags.ts';
@@ -45,8 +45,8 @@ export interface Planning extends Pick<VerbPipeline, 'playbook' | 'by' | 'gather
 
 /** What is planned, and for whom. */
 export interface Wanted extends PlanningOptions, Pick<Context, 'upgrading' | 'rotating' | 'keepsSpecifications'> {
-  /** The verb leaves versions alone: every host has what it runs, whatever the cluster file says. */
-  keepsVersions?: boolean;
+  /** The verb leaves versions and the network alone, whatever the cluster file says: see keepingWhatRuns. */
+  keepsWhatRuns?: boolean;
   /** etcd gets data of another time: today's manifests say nothing of what belongs there, and files of this machine may be lost. */
   restoring?: boolean;
   playbook?: VerbPipeline['playbook'];
@@ -88,7 +88,7 @@ export function planning(
     skipUnreachable = false,
     acceptOutage,
     upgrading,
-    keepsVersions = false,
+    keepsWhatRuns = false,
     keepsSpecifications,
     restoring = false,
     renewing,
@@ -141,7 +141,7 @@ export function planning(
         rotating,
         keepsSpecifications,
       };
-      return { ...gathered, context: keepsVersions ? keepingVersions(context) : context };
+      return { ...gathered, context: keepsWhatRuns ? keepingWhatRuns(context) : context };
     },
     fetchFirst: async ({ context }) => {
       const wanted = bundle ? artefactsToFetch(context) : await compareLock(context, open);

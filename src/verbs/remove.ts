@@ -3,6 +3,7 @@ import { isSlipwayError, reworded } from '../base/errors.ts';
 import { removeHosts } from '../config/edit.ts';
 import { readDiffs } from '../engine/current.ts';
 import type { Finish } from '../engine/pipeline.ts';
+import { keepingSettings } from '../phases/context/settings.ts';
 import type { Removal } from '../phases/remove/removal.ts';
 import { reachFor } from './join.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -22,7 +23,8 @@ export async function remove(open: OpenCluster, { removal, confirm }: RemoveOpti
     playbook: playbook(removal),
     gather: async () => {
       try {
-        return await open.gather({ reach });
+        const gathered = await open.gather({ reach });
+        return { ...gathered, context: keepingSettings(gathered.context) };
       } catch (error) {
         throw orDead(error, names);
       }

@@ -34,7 +34,7 @@ export const planRenewal = (open: OpenCluster, { names, ...options }: PlanningOp
 const renewing = (names: readonly string[]): Wanted => ({ ...leavingTheRest, playbook: renewPlaybook, renewing: names });
 
 /** What the file wants otherwise is left to apply, and so is its outage. */
-const leavingTheRest: Wanted = { acceptOutage: true, keepsVersions: true, keepsSpecifications: true };
+const leavingTheRest: Wanted = { acceptOutage: true, keepsWhatRuns: true, keepsSpecifications: true };
 
 async function mend(open: OpenCluster, options: ChangingOptions & Wanted): Promise<Mended> {
   const pipeline = applying(open, options);

@@ -1,4 +1,4 @@
-import { isSlipwayError } from '../base/errors.ts';
+import { codeOf, isSlipwayError, type SlipwayError } from '../base/errors.ts';
 import { oncePerText } from '../base/once.ts';
 import { explainUnits } from '../checks/verify/unit-log.ts';
 import { readClusterFile } from '../config/load.ts';
@@ -9,6 +9,7 @@ import type { Plan } from '../engine/plan.ts';
 import type { Context } from '../phases/context/context.ts';
 import { explainDrain } from '../phases/steps/drain.ts';
 import { operator } from '../phases/context/operator.ts';
+import { backupsFrom } from '../view/backups.ts';
 import { noteNodeNames } from './node-names.ts';
 import { serversReliedOn } from './guards/quorum.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -67,7 +68,8 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
     record: async (gathered) => {
       await pipeline.record?.(gathered);
       unreached = (gathered.context.skipped ?? []).map(({ host }) => host.name);
-      const changed = context;
+      // A run that gave the hosts other recipients may have ended before it came here.
+      const changed = context ?? (backupsFrom(gathered.context).behind.length > 0 ? gathered.context : undefined);
       context = undefined;
       // First, because the copies take the names along.
       try {
@@ -84,18 +86,20 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
   return { ...finish, without: [...unreached, ...skip.map((id) => `the phase ${id}`)] };
 }
 
-/** What scheduled backups take along, after a run that has changed something. That has done its work, whatever becomes of this. */
+/** What scheduled backups take along, after a run. That has done its work, whatever becomes of this. */
 export async function renewCopies(open: OpenCluster, context: Context): Promise<void> {
   const lock = open.cluster.backup;
   if (!lock) return;
   // What encrypts them takes a moment to load.
   const { copyState, keepers } = await import('./state-copies.ts');
   await copyState(open, { context, hosts: keepers(context), lock }).catch((error: unknown) => {
-    if (!isSlipwayError(error)) throw error;
+    // Files of this machine may be missing or read-only, which a run with nothing to do has not tried.
+    if (!isSlipwayError(error) && codeOf(error) === undefined) throw error;
+    const { message, hint } = error as SlipwayError;
     open.emit({
       code: 'warning',
-      message: `scheduled backups do not have the state directory as it is now: ${error.message}`,
-      ...(error.hint === undefined ? {} : { hint: error.hint }),
+      message: `scheduled backups do not have the state directory as it is now: ${message}`,
+      ...(hint === undefined ? {} : { hint }),
     });
   });
 }

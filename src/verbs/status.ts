@@ -11,7 +11,8 @@ import type { Host } from '../config/cluster.ts';
 import type { Gathered } from '../engine/pipeline.ts';
 import type { Context } from '../phases/context/context.ts';
 import { knownName, nodeOf } from '../phases/context/known-nodes.ts';
-import { backupsFrom } from '../view/backups.ts';
+import { keepingSettings } from '../phases/context/settings.ts';
+import { backupsFrom, STATE_BEHIND } from '../view/backups.ts';
 import { hasLostData } from '../view/members.ts';
 import { registeredNodes, type Node } from '../view/nodes.ts';
 import { runningOn, type Running } from '../view/running.ts';
@@ -95,7 +96,8 @@ export interface ClusterState {
 export async function status(open: OpenCluster, { drift }: { drift: boolean }): Promise<ClusterState> {
   const whom: Whom = { without: 'telling' };
   open.emit({ code: 'stage', stage: 'gather' });
-  const gathered = await (drift ? planning(open, { whom }).gather() : open.gather(whom));
+  const found = await (drift ? planning(open, { whom }).gather() : open.gather(whom));
+  const gathered = { ...found, context: keepingSettings(found.context) };
   const comparison = drift ? driftOf(gathered) : undefined;
   const problem = identityProblem(gathered.context, { directory: open.state.directory });
   warnOfStrays(gathered.context, open);
@@ -133,7 +135,7 @@ function problemsOf(
   { context, problem, answers }: { context: Context; problem: SlipwayError | undefined; answers: readonly Answer[] },
 ): Problem[] {
   const { hosts, versions, backups } = known;
-  const stopped = backups ? backupsFrom(context).stopped : [];
+  const { stopped, behind } = backups ? backupsFrom(context) : { stopped: [], behind: [] };
   const silent = hosts.flatMap(({ name, error }): Problem[] =>
     error === undefined
       ? []
@@ -176,6 +178,7 @@ function problemsOf(
     ...(backups?.failed ? [warned([backups.failed.host], 'the last scheduled backup failed', 'slipway verify tells more')] : []),
     // The other members leave the backup to one whose etcd answers.
     ...(stopped.length > 0 ? [warned(stopped, 'the timer of its backups does not run', 'slipway apply')] : []),
+    ...(behind.length > 0 ? [warned(behind, STATE_BEHIND, 'slipway state push')] : []),
   ];
 }
 

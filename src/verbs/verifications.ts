@@ -3,15 +3,16 @@ import { kubelet } from '../components/kubelet.ts';
 import type { Ended } from '../engine/phase.ts';
 import type { Step } from '../engine/step.ts';
 import { keepingAddons } from '../phases/addons.ts';
-import { keepingBackend } from '../phases/context/backends.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
 import { keepingVersions } from '../phases/context/versions.ts';
 import { reconnect } from '../phases/reconnect.ts';
 import { ours } from '../phases/reset/ours.ts';
 import { registerStep, revivedStep, unitStep } from '../phases/steps/step-ids.ts';
+import { knownMembers } from '../view/members.ts';
+import { registeredNodes } from '../view/nodes.ts';
 import { warnOfLiveEdits } from './live-edits.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { looksWell, verifyCluster } from './verify.ts';
+import { isToCome, looksWell, verifyCluster } from './verify.ts';
 
 type Verification = (ended: Ended<Context>, open: OpenCluster) => Promise<void>;
 
@@ -28,7 +29,7 @@ export const theNewcomersWork: Verification = async (ended, open) =>
 /** The same of a cluster without the hosts that have left it, in the versions that it has: a host may be taken out in the middle of an upgrade. */
 export const theRestWorks: Verification = async ({ context, steps }, open) => {
   const hosts = context.cluster.hosts.filter(({ name }) => !context.limit?.includes(name));
-  const kept = keepingAddons(keepingBackend(keepingVersions(context)));
+  const kept = keepingAddons(keepingVersions(context));
   if (steps.length > 0) await verifyCluster(open, { context: { ...kept, cluster: { ...kept.cluster, hosts } }, quick: false });
 };
 
@@ -38,12 +39,21 @@ export const theRestWorks: Verification = async ({ context, steps }, open) => {
  */
 export const whatWasMendedWorks: Verification = async ({ context, steps, readAgain }, open) => {
   warnOfLiveEdits({ context, steps }, open);
-  const kept = (read: Context): Context => withNewCertificates(keepingAddons(keepingBackend(read)), open);
+  const kept = (read: Context): Context => withNewCertificates(keepingAddons(withoutThoseToCome(read)), open);
   if (steps.length === 0) return verifyCluster(open, { context: kept(context), quick: true });
   const wasAway = steps.some(bringsNodeBack);
   const now = kept(wasAway ? context : await readAgain());
   await verifyCluster(open, { context: now, quick: !wasAway && looksWell(open, now) });
 };
+
+/** Hosts that have not joined yet are left to join and apply. Only the API and etcd can tell them from those that were installed anew. */
+function withoutThoseToCome(context: Context): Context {
+  const members = knownMembers(context)?.members.map(({ name }) => name);
+  if (members === undefined || registeredNodes(context) === undefined) return context;
+  const planned = plannedHosts(context);
+  const there = planned.filter((host) => !isToCome(context, host) || members.includes(host.name));
+  return there.length === planned.length ? context : { ...context, limit: there.map(({ name }) => name) };
+}
 
 const bringsNodeBack = ({ id, host: name, phase }: Step): boolean =>
   phase === reconnect.id || [unitStep({ name }, kubelet), registerStep({ name }), revivedStep({ name }, 'node')].includes(id);

@@ -5,8 +5,8 @@ import { checkCode } from '../checks/check.ts';
 import { glance, quickVerify, verify as everyCheck, type Answer, type VerifyOptions } from '../checks/verify/index.ts';
 import { COMING_UP, type VerifyContext } from '../checks/verify/verify.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
-import { keepingBackend } from '../phases/context/backends.ts';
 import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
+import { keepingSettings } from '../phases/context/settings.ts';
 import { registeredNodes } from '../view/nodes.ts';
 import { runningOn } from '../view/running.ts';
 import { versionHint } from './guards/changes.ts';
@@ -36,7 +36,7 @@ export interface Asked extends Pick<VerifyOptions, 'deep'> {
 
 /** Checks that the cluster really works, as far as its hosts can be read. Throws only when it was interrupted. */
 export async function verify(open: OpenCluster, options: Asked): Promise<VerifyReport> {
-  const context = await readAll(open);
+  const context = keepingSettings(await readAll(open));
   const known = { context, current: true, problem: identityProblem(context, { directory: open.state.directory }) };
   const answers = await answersOf(open, known, options);
   return reportOf(answers, {
@@ -117,12 +117,14 @@ export function verifyError(answers: readonly Answer[]): SlipwayErrors | undefin
   );
 }
 
-/** All but those that a limit has left unread, or has left for later: they stand in the cluster file, and nothing else has heard of them. */
+/** All but those that a limit has left unread, or has left for later. */
 export function judgedHosts(context: Context): Host[] {
   const planned = new Set(plannedHosts(context));
-  const isToCome = (host: Host): boolean => !planned.has(host) && isBare(context, host) && !registeredNodes(context)?.has(host.name);
-  return context.cluster.hosts.filter((host) => host.name in context.facts && !isToCome(host));
+  return context.cluster.hosts.filter((host) => host.name in context.facts && (planned.has(host) || !isToCome(context, host)));
 }
+
+/** Whether nothing but the cluster file has heard of it. */
+export const isToCome = (context: Context, host: Host): boolean => isBare(context, host) && !registeredNodes(context)?.has(host.name);
 
 function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, problem }: Known, wait?: number): VerifyContext {
   const { facts, states, versions, hostVersions, inventory, now, render, limit } = context;
@@ -130,7 +132,7 @@ function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, 
   const hosts = judgedHosts(context);
   return {
     ...{ facts, states, versions, hostVersions, inventory, now, render, limit, runner, emit, stop, unread },
-    cluster: { ...(current ? keepingBackend(context) : context).cluster, hosts },
+    cluster: { ...context.cluster, hosts },
     leftOut: context.cluster.hosts
       .filter((host) => !hosts.includes(host) && !unread.some((one) => one.host.name === host.name))
       .map((host) => knownName(context, host) ?? host.name),

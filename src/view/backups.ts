@@ -11,7 +11,11 @@ export interface ScheduledBackups {
   failed?: { host: string; time: number; why: string };
   /** Hosts whose timer does not run. */
   stopped: string[];
+  /** Hosts that have no copy of the state directory for the keys that their backups are for. */
+  behind: string[];
 }
+
+export const STATE_BEHIND = 'its backups have no state directory, or one for keys that the cluster file named before';
 
 /** Where it is, in words. */
 export const placeOf = ({ host, path }: { host: string; path: string }): string => `${path} ${path.startsWith('/') ? 'on' : 'by'} ${host}`;
@@ -52,6 +56,7 @@ export function scheduledBackups(
     ...(last === undefined ? {} : { last }),
     ...(failed === undefined ? {} : { failed }),
     stopped: known.flatMap(({ host, lines }) => (lines.includes('timer active') ? [] : [host])),
+    behind: known.flatMap(({ host, lines }) => (lines.includes('state behind') ? [host] : [])),
   };
 }
 

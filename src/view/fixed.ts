@@ -4,7 +4,7 @@ import type { Cluster } from '../config/cluster.ts';
 import { VAR } from '../engine/state.ts';
 import { hasData } from './members.ts';
 import type { Observed } from './observed.ts';
-import { runningOn, type FixedFlag, type Running } from './running.ts';
+import { runningOn, type Running, type ToldFlag } from './running.ts';
 
 /** What a host says that a field is, as a cluster file would have it. */
 interface Told {
@@ -78,7 +78,7 @@ export const FIXED_FIELDS: readonly FixedField[] = [
 ];
 
 /** `means`: the field's value where the flag is there at all. Default: the flag's. */
-function byFlag({ flags }: Running, flag: FixedFlag, means?: string): Told | undefined {
+function byFlag({ flags }: Running, flag: ToldFlag, means?: string): Told | undefined {
   const value = flags[flag];
   return value === undefined ? undefined : { value: means ?? value, source: `--${flag}` };
 }

@@ -12,8 +12,8 @@ const DAEMONS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 
 export const COMPANIONS = ['etcd', 'containerd', 'flanneld'] as const;
 type Daemon = (typeof DAEMONS)[number] | (typeof COMPANIONS)[number];
 
-/** What is fixed for the life of a cluster, or of a member of etcd, stands in these flags of these daemons. Another's flag of that name means something else. */
-const FIXED = {
+/** What is fixed for the life of a cluster, or of a member of etcd, stands in these flags of these daemons, and so does the mode of kube-proxy. Another's flag of that name means something else. */
+const TOLD = {
   'cluster-cidr': ['kube-controller-manager'],
   'node-cidr-mask-size': ['kube-controller-manager'],
   'service-cluster-ip-range': ['kube-apiserver', 'kube-controller-manager'],
@@ -22,8 +22,9 @@ const FIXED = {
   'kube-subnet-mgr': ['flanneld'],
   'etcd-prefix': ['flanneld'],
   'initial-advertise-peer-urls': ['etcd'],
+  'proxy-mode': ['kube-proxy'],
 } satisfies Record<string, Daemon[]>;
-export type FixedFlag = keyof typeof FIXED;
+export type ToldFlag = keyof typeof TOLD;
 
 /**
  * Prints `runs DAEMON VERSION` for what runs on the host, or is there to be started, and `flag DAEMON NAME=VALUE` as it was started with. A process
@@ -31,28 +32,31 @@ export type FixedFlag = keyof typeof FIXED;
  */
 export const RUNNING_PROBE = {
   name: 'running',
-  script: runsProgram() + scriptOf('view/running', { DAEMONS: [...DAEMONS, ...COMPANIONS], FLAGS: Object.keys(FIXED).join('|'), BIN }),
+  script: runsProgram() + scriptOf('view/running', { DAEMONS: [...DAEMONS, ...COMPANIONS], FLAGS: Object.keys(TOLD).join('|'), BIN }),
 };
 
 /** What the daemons of a host say of themselves. */
 export interface Running {
   versions: Readonly<Partial<Record<Daemon, string>>>;
-  flags: Readonly<Partial<Record<FixedFlag, string>>>;
+  flags: Readonly<Partial<Record<ToldFlag, string>>>;
   /** The name or address at which its kubelet reaches the API. */
   endpoint?: string | undefined;
+  endpointPort?: number | undefined;
   /** The cluster domain in its kubelet's file. */
   domain?: string | undefined;
   /** The backend in the file of its flanneld. */
   backend?: string | undefined;
+  /** The MTU in that file, in bytes; undefined: it has none. */
+  mtu?: number | undefined;
   /** Seconds since its API server was started; undefined: none runs. */
   apiAge?: number | undefined;
 }
 
 const VERSION = new RegExp(`^runs (${[...DAEMONS, ...COMPANIONS].join('|')}) (\\d+\\.\\d+\\.\\d[0-9A-Za-z.+-]*)$`);
-const FLAGS = Object.entries(FIXED).map(([flag, daemons]) => new RegExp(`^flag (?:${daemons.join('|')}) (${flag})=([\\w.:/-]{1,300})$`));
-const ENDPOINT = /^endpoint ([\w.-]{1,253})$/;
+const FLAGS = Object.entries(TOLD).map(([flag, daemons]) => new RegExp(`^flag (?:${daemons.join('|')}) (${flag})=([\\w.:/-]{1,300})$`));
+const ENDPOINT = /^endpoint ([\w.-]{1,253})(?::(\d{1,5}))?$/;
 const DOMAIN = /^domain ([\w.-]{1,253})$/;
-const BACKEND = /^backend ([\w-]{1,20})$/;
+const BACKEND = /^backend ([\w-]{1,20})(?: (\d{1,5}))?$/;
 const API_AGE = /^api-age (\d{1,10})$/;
 
 /** The inverse of the probe; a line of another form counts as not there. */
@@ -63,10 +67,20 @@ const read = once(({ probes }: HostState): Running => {
       const [, key, value] = form.exec(line) ?? [];
       return key === undefined ? [] : [[key, value!] as [string, string]];
     });
-  const told = (form: RegExp): string[] => lines.flatMap((line) => form.exec(line)?.[1] ?? []);
-  const [[endpoint], [domain], [backend], [apiAge]] = [told(ENDPOINT), told(DOMAIN), told(BACKEND), told(API_AGE).map(Number)];
+  const told = (form: RegExp): (string | undefined)[] => found(form)[0] ?? [];
+  const number = (text: string | undefined): number | undefined => (text === undefined ? undefined : Number(text));
+  const [[endpoint, port], [domain], [backend, mtu], [apiAge]] = [told(ENDPOINT), told(DOMAIN), told(BACKEND), told(API_AGE)];
   const versions = Object.fromEntries(found(VERSION).filter(([, version]) => isVersion(version)));
-  return { versions, flags: Object.fromEntries(FLAGS.flatMap(found)), endpoint, domain, backend, apiAge };
+  return {
+    versions,
+    flags: Object.fromEntries(FLAGS.flatMap(found)),
+    endpoint,
+    endpointPort: number(port),
+    domain,
+    backend,
+    mtu: number(mtu),
+    apiAge: number(apiAge),
+  };
 });
 
 export function runningOn({ states }: Pick<Observed, 'states'>, host: string): Running {

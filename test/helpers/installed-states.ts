@@ -54,8 +54,9 @@ export function statesAfter(steps: readonly Step[], from: Readonly<Record<string
     const state = Object.fromEntries(
       Object.entries(before).map(([key, value]) => [key, Array.isArray(value) ? [...(value as unknown[])] : { ...value }]),
     ) as unknown as Changing<HostState>;
-    for (const { id, action, wanted } of own) {
+    for (const { id, action, wanted, undoes = [] } of own) {
       carryOut(action, state);
+      for (const undone of undoes) delete state.recorded[undone];
       state.recorded[id] = wantedDigest({ action, wanted });
     }
     states[host] = state;

@@ -216,7 +216,7 @@ describe('addons of the cluster file', () => {
     await lab.kubectl('-n kube-system delete secret metrics-server');
     const { stdout } = await lab.ok('plan', '-v');
     expect(stdout).toContain('give metrics-server its certificate');
-    expect(stdout).toContain('apply 6 objects of spec.addons.manifests (not so: object v1 ConfigMap /note)');
+    expect(stdout).toContain('apply 6 objects of spec.addons.manifests (missing: object v1 ConfigMap /note)');
     await lab.ok('apply', '--yes');
     expect(await there('configmap note')).toBe(true);
     await unchanged();

@@ -155,14 +155,16 @@ describe('a cluster and what belongs to it', () => {
   test('keeps its pod network in one piece: another backend is for all nodes, and for whoever accepts the outage', async () => {
     await writeFile(clusterFile, text.replace(/^spec:\n/m, '$&  network: { flannel: { backend: host-gw } }\n'));
     await refused('OUTAGE_NOT_ACCEPTED', ['plan', 'apply --yes']);
-    await refused('BACKEND_SPLIT', ['apply --yes --limit w-1', 'apply --yes --limit w-1 --accept-outage', 'join w-1 --yes']);
+    await refused('BACKEND_SPLIT', ['apply --yes --limit w-1', 'apply --yes --limit w-1 --accept-outage']);
+    expect((await lab.ok('join', 'w-1', '--yes')).stderr).not.toContain('net-conf.json');
     expect((await lab.ok('status')).stdout).toContain(' is well');
-    // Pods talk while the API is down. The next apply starts it.
-    await lab.on('cp-1', 'systemctl stop kube-apiserver');
-    await refused('OUTAGE_NOT_ACCEPTED', ['apply --yes']);
   });
 
-  test('has nothing of its former backend then, by which packets would go on as before', async () => {
+  test('has nothing of its former backend then, by which packets would go on as before; nor does an API that is down let it by', async () => {
+    // Pods talk while the API is down. The first apply that is let through starts it.
+    await writeFile(clusterFile, text.replace(/^spec:\n/m, '$&  network: { flannel: { backend: host-gw } }\n'));
+    await lab.on('cp-1', 'systemctl stop kube-apiserver');
+    await refused('OUTAGE_NOT_ACCEPTED', ['apply --yes']);
     const left = `ip -4 route show root 10.244.0.0/16 | sed 's/.* dev \\([^ ]*\\).*/\\1/' | grep -vx cni0; ls /sys/class/net | grep flannel || :`;
     // What wireguard leaves, which this kernel may lack.
     await lab.everywhere('ip route add blackhole 10.244.0.0/16 metric 4096');
@@ -171,6 +173,15 @@ describe('a cluster and what belongs to it', () => {
       await lab.ok('apply', '--yes', '--accept-outage');
       expect([backend, await lab.everywhere(left)]).toEqual([backend, { 'cp-1': links, 'w-1': links }]);
     }
+  });
+
+  test('is well and without drift while another network is only pending, and is mended as it is', async () => {
+    const spec = '  network: { flannel: { mtu: 1400 }, proxy: { mode: nftables } }\n  api: { endpoint: { host: nobody.example.com } }\n';
+    await writeFile(clusterFile, text.replace(/^spec:\n/m, `$&${spec}`));
+    await lab.on('w-1', 'chmod 0666 /etc/flannel/net-conf.json /etc/kubernetes/kubelet.conf');
+    await lab.ok('repair', '--yes');
+    expect(await lab.on('w-1', 'stat -c %a /etc/flannel/net-conf.json /etc/kubernetes/kubelet.conf')).toBe('600\n600');
+    expect((await lab.ok('status', '--drift')).stdout).toContain(' is well');
   });
 
   test('gets the MTU that the file names, for new pods and on the link between nodes', async () => {

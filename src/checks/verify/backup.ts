@@ -1,7 +1,7 @@
 import { age, size } from '../../base/words.ts';
 import { BACKUP_PROBE } from '../../components/backup.ts';
 import { isEtcdMember } from '../../components/topology.ts';
-import { placeOf, scheduledBackups } from '../../view/backups.ts';
+import { placeOf, scheduledBackups, STATE_BEHIND } from '../../view/backups.ts';
 import { knownMembers } from '../../view/members.ts';
 import { list, verdict, warning, type VerifyCheck } from './verify.ts';
 
@@ -14,13 +14,15 @@ export const backup: VerifyCheck = {
   probe: (host) => (isEtcdMember(host) ? BACKUP_PROBE.script : undefined),
   run(context) {
     const { now } = context;
-    const { last, failed, stopped } = scheduledBackups(context.cluster.hosts, { printed: context.seen, now });
+    const { last, failed, stopped, behind } = scheduledBackups(context.cluster.hosts, { printed: context.seen, now });
     // They take turns: one that was left out may have made the last one, also after another has failed.
     const unasked = (knownMembers(context)?.members ?? []).flatMap(({ name }) => (context.leftOut.includes(name) ? [name] : []));
-    const timers =
-      stopped.length > 0 ? [warning(stopped, 'the timer of its backups does not run', { hint: 'slipway repair starts it' })] : [];
+    const ofHosts = [
+      ...(stopped.length > 0 ? [warning(stopped, 'the timer of its backups does not run', { hint: 'slipway apply starts it' })] : []),
+      ...(behind.length > 0 ? [warning(behind, STATE_BEHIND, { hint: 'slipway state push' })] : []),
+    ];
     if (unasked.length > 0)
-      return verdict(timers, { message: `not known without ${list(unasked)}: slipway verify asks all members of etcd` });
+      return verdict(ofHosts, { message: `not known without ${list(unasked)}: slipway verify asks all members of etcd` });
     const before = last === undefined ? 'there is none' : `the last one is ${age(now - last.time)} old`;
     return verdict(
       [
@@ -31,7 +33,7 @@ export const backup: VerifyCheck = {
               }),
             ]
           : []),
-        ...timers,
+        ...ofHosts,
       ],
       {
         message: last === undefined ? 'none was due yet' : `${age(now - last.time)} ago, ${size(last.bytes)}: ${placeOf(last)}`,

@@ -86,7 +86,7 @@ export const asItWas = ({ name, addons }: Cluster, { taken }: Pick<Snapshot, 'ta
     ? ['So is what spec.addons.manifests names: slipway apply brings it up to date, and deletes what has left these files since.']
     : []),
   'A host that was removed as dead since then is refused no more: write it to the cluster file again, then slipway remove HOST --dead.',
-  `Data that etcd had there before are kept, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
+  `Where etcd had data before, they are kept in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
 ];
 
 async function fromMember({ member: given, ...from }: { member: string; othersAreGone: boolean }, call: Call): Promise<number> {

@@ -19,6 +19,7 @@ const TAKEN: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   containerd: { root: mount('/var/lib/containerd'), state: 'Remove it.' },
   kubelet: { 'root-dir': mount('/var/lib/kubelet'), 'cluster-domain': field('clusterDomain') },
+  'kube-proxy': { 'proxy-mode': field('proxy.mode'), 'cluster-cidr': field('podCidr') },
   flanneld: { 'public-ip': 'Write it as the privateAddress of each host.' },
   'kube-apiserver': { 'service-cluster-ip-range': field('serviceCidr') },
   'kube-controller-manager': {

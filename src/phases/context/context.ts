@@ -17,6 +17,8 @@ import type { Render } from './templates.ts';
 export interface Context {
   /** Normalised: every host has its final name and private address. */
   cluster: Cluster;
+  /** What the cluster file says, where `cluster` has settings of the nodes in its place: see keepingSettings. */
+  asWritten?: Cluster | undefined;
   /** Names of the only hosts that may be planned for; undefined: all. */
   limit?: readonly string[] | undefined;
   /** The observer, whether the limit names it or not; undefined: see observerOf. */
@@ -35,7 +37,7 @@ export interface Context {
   renewing?: ReadonlySet<string> | undefined;
   /** The steps that are planned bring no certificates: units count those that were issued, due or not. */
   keepsCertificates?: boolean | undefined;
-  /** No certificate is issued only because the cluster file wants other names in it, and no DNS cache taken away: that is left to apply. */
+  /** No certificate is issued only because the cluster file wants other names in it: that is left to apply. */
   keepsSpecifications?: boolean | undefined;
   /** What goes one stage further in its rotation with this plan. */
   rotating?: ReadonlySet<Rotatable> | undefined;

@@ -1,14 +1,17 @@
 import { SlipwayError } from '../../base/errors.ts';
 import { list } from '../../base/words.ts';
+import type { Component } from '../../components/component.ts';
 import { etcd } from '../../components/etcd.ts';
+import { components } from '../../components/index.ts';
 import { kubelet } from '../../components/kubelet.ts';
 import { controlPlanes, isEtcdMember, isNode } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { wantedDigest } from '../../engine/plan.ts';
-import type { Desired, Step } from '../../engine/step.ts';
-import { isBare, plannedHosts, type Context } from '../context/context.ts';
+import type { Desired, Step, StepId } from '../../engine/step.ts';
+import { isBare, plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { etcdHasData } from '../../view/members.ts';
 import { registeredNodes } from '../../view/nodes.ts';
+import { installOn, stepsOf } from './install.ts';
 import { unitStep } from './step-ids.ts';
 
 /** What a host has for its own sake, whatever the cluster file says: it was as wanted already, or somebody changed it. */
@@ -25,18 +28,31 @@ export function isDrift(context: Context): (step: Desired) => boolean {
     if (lost.has(step.host)) return true;
     const recorded = context.states[step.host]?.recorded ?? {};
     const whole = [kubelet, etcd].some((component) => unitStep({ name: step.host }, component) in recorded);
-    if (!whole) return false;
+    if (!whole || step.undoes) return false;
     if (step.drift) return true;
-    const before = recorded[step.id];
-    if (before === undefined) return lasting.includes(step.action.kind);
-    return isRecordOf(before, step);
+    return step.id in recorded ? isAsRecorded(context, step) : lasting.includes(step.action.kind) && !isForNewFiles(context, step);
   };
 }
 
-/** Whether a host's record of a step is of what is wanted now. Records of versions before 0.1.0 are of the whole action. */
-export function isRecordOf(recorded: string, step: Pick<Desired, 'action' | 'wanted'>): boolean {
-  return recorded === wantedDigest(step) || recorded === wantedDigest({ action: step.action });
+/** Whether its host was last brought to what a step wants now. Records of versions before 0.1.0 are of the whole action. */
+export function isAsRecorded({ states }: Context, step: Desired): boolean {
+  const recorded = states[step.host]?.recorded[step.id];
+  return recorded !== undefined && (recorded === wantedDigest(step) || recorded === wantedDigest({ action: step.action }));
 }
+
+/** A directory for files that were never written comes with them. */
+function isForNewFiles(context: Context, { host: name, action }: Desired): boolean {
+  if (action.kind !== 'directory') return false;
+  const host = context.cluster.hosts.find((one) => one.name === name)!;
+  const files = stepsOf(installOn(context, host, ...components)).filter(
+    ({ action: other }) => other.kind === 'file' && other.path.startsWith(`${action.path}/`),
+  );
+  return files.length > 0 && !files.some(({ id }) => id in stateOf(context, host).recorded);
+}
+
+/** The steps of a component that were done on a host. */
+export const recordedOf = (context: Context, host: Host, component: Component): StepId[] =>
+  (Object.keys(stateOf(context, host).recorded) as StepId[]).filter((id) => id.startsWith(`${host.name}/${component.name}/`));
 
 /** Hosts that have nothing of ours any more, though the cluster knows their nodes. */
 function reinstalledHosts(context: Context): Host[] {

@@ -77,6 +77,7 @@ ${untilDone('s_apply', 60)}`,
         `applied ${name} ${digest}`,
         ...objectsIn(text).map(({ kind, metadata }) => `${kind}/${metadata.namespace ?? ''}/${metadata.name}`),
       ],
+      stamp: 'applied',
     },
   };
 }

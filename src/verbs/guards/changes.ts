@@ -5,7 +5,7 @@ import { apiNames, controlPlanes, isControlPlane, isEtcdMember, isNode, isServer
 import type { Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
-import { nodesOfOtherBackends } from '../../phases/context/backends.ts';
+import { backendOf, nodesOfOtherBackends } from '../../phases/context/backends.ts';
 import { afterwards, memberOf } from '../../phases/remove/removal.ts';
 import { changesMinor } from '../../phases/rollout/away.ts';
 import { isLoaded } from '../../phases/rollout/turn.ts';
@@ -29,10 +29,24 @@ export const refuseOtherChanges = (context: Context): void => refuse(otherChange
  * When a server goes, the hosts that stay get units and rules of their firewalls from the cluster file; when a worker goes, nothing. What the one that goes runs with
  * does not keep it.
  *
- * @throws SlipwayError FIELD_FIXED (refused).
+ * @throws SlipwayError FIELD_FIXED, BACKEND_SPLIT (refused).
  */
 export function refuseChangesToTheRest(context: Context): void {
-  if (plannedHosts(context).some(isServer)) refuse(fieldChanges(afterwards(context)));
+  if (plannedHosts(context).some(isServer)) refuse([fieldChanges, unsettledBackend].flatMap((changes) => changes(afterwards(context))));
+}
+
+/** Where nodes do not agree on a backend, none is kept: the control planes would get files and rules for one that they do not run. */
+function unsettledBackend(context: Context): SlipwayError[] {
+  const { backend } = context.cluster.network.flannel;
+  const [running, ...others] = new Set(controlPlanes(context.cluster).flatMap((host) => backendOf(context, host) ?? []));
+  if (running === undefined || running === backend || others.length > 0) return [];
+  return [
+    new SlipwayError(`network.flannel.backend is ${backend}, the control planes have ${running}, and not all nodes agree`, {
+      code: 'BACKEND_SPLIT',
+      category: 'refused',
+      hint: `write ${running} again, or bring all nodes to ${backend} first: slipway apply --accept-outage`,
+    }),
+  ];
 }
 
 const otherChanges = (context: Context): SlipwayError[] =>

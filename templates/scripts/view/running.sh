@@ -1,14 +1,14 @@
 # Prints `runs DAEMON VERSION` for what of DAEMONS runs on the host, or is there to be started, and `flag DAEMON NAME=VALUE` of FLAGS (with | between them) as it was
 # started with. A process says it of itself: /proc has its program and its command line, whatever files were changed since. BIN has our programs.
-# Prints `endpoint HOST` for where the kubelet is sent to reach the API, `domain NAME` for its cluster domain, `backend TYPE` for that of flannel, and
+# Prints `endpoint HOST:PORT` for where the kubelet is sent to reach the API, `domain NAME` for its cluster domain, `backend TYPE [MTU]` for that of flannel, and
 # `api-age SECONDS` for how long its API server runs.
 #
 # What runs is asked about together: a process for each daemon and question took longer than everything else that a host is asked. For a daemon that is
 # being restarted its files speak, as for one that is stopped: one that said nothing would be held against no guard. Stands behind engine/program.sh.
 
-sed -n 's#^ *server: "\{0,1\}https://\([^:"]*\).*#endpoint \1#p
+sed -n 's#^ *server: "\{0,1\}https://\([^"]*\).*#endpoint \1#p
 s#^clusterDomain: "\{0,1\}\([^"]*\).*#domain \1#p
-s#^ *"Backend": { "Type": "\([^"]*\).*#backend \1#p' /etc/kubernetes/kubelet.conf /var/lib/kubelet/config.yaml /etc/flannel/net-conf.json 2>/dev/null
+s#^ *"Backend": { "Type": "\([^"]*\)"\(, "MTU":\( [0-9]*\)\)\{0,1\}.*#backend \1\3#p' /etc/kubernetes/kubelet.conf /var/lib/kubelet/config.yaml /etc/flannel/net-conf.json 2>/dev/null
 s_version_of() { s_in_path="s#.*/$1/\([0-9][0-9A-Za-z.+-]*\)/$1.*#runs $1 \1#p"; }
 s_to_be_started() {
   [ -L "$BIN/$1" ] || [ -e "/etc/systemd/system/$1.service" ] || [ -e "/usr/lib/systemd/system/$1.service" ] || return 0

@@ -838,6 +838,7 @@ test.each([
     'addons: { coredns: { corefile: ".:1053 {\\n health\\n ready\\n kubernetes other.local in-addr.arpa {\\n }\\n}" } }',
     'has Services in other.local, and pods ask for them in cluster.local',
   ],
+  ['components: { kube-proxy: { args: { proxy-mode: ipvs } } }', 'Write it as spec.network.proxy.mode'],
   ['components: { kubelet: { args: { cluster-domain: a.local } } }', 'Write it as spec.network.clusterDomain'],
   ['components: { flanneld: { args: { public-ip: 10.0.0.1 } } }', 'privateAddress of each host'],
   ['backup: { schedule: " " }', 'is not a time as systemd writes it'],

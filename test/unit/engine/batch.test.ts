@@ -16,10 +16,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { sha256Of } from '../../../src/base/digest.ts';
+import { sh } from '../../../src/base/quote.ts';
 import { shellFor } from '../../../src/engine/actions/index.ts';
 import { readReports, stepsBatch, type Report } from '../../../src/engine/batch.ts';
-import { RUN, VAR } from '../../../src/engine/state.ts';
-import type { Action, Step } from '../../../src/engine/step.ts';
+import { NEVER, RUN, VAR } from '../../../src/engine/state.ts';
+import type { Action, Step, StepId } from '../../../src/engine/step.ts';
 import { stepOf } from '../../helpers/spelt.ts';
 
 let root: string;
@@ -47,10 +48,10 @@ const file = (path: string, text: string, mode = '0600'): Action => ({
 /** Runs the script of a batch under a real shell, with the host's directories moved below a temporary one. */
 async function run(
   actions: readonly Action[],
-  { shell = 'sh', as = 'this-run', lost = 0, kept = true } = {},
+  { shell = 'sh', as = 'this-run', lost = 0, kept = true, undoes = [] as string[] } = {},
 ): Promise<{ reports: Report[]; code: number }> {
   const batch = await stepsBatch(
-    actions.map((action, i) => step(`s${i}`, action)),
+    actions.map((action, i) => ({ ...step(`s${i}`, action), undoes: undoes as StepId[] })),
     { run: as, token: 'tok', bytes: async (ref) => (kept ? Buffer.from(`bytes of ${ref}`) : undefined) },
   );
   const input = batch.stdin as Buffer;
@@ -127,6 +128,17 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
       '/var/owned while it is theirs',
       '/etc/.theirs.slipway-new while it is theirs',
       '/var/wanted while it is ours',
+    ]);
+  });
+
+  test('forgets the steps that a step undoes, once that is done', async () => {
+    const undoes = ['h/a/file/100%s', 'h/a/unit'];
+    await run([{ kind: 'script', script: sh`false` }], { shell, undoes });
+    await run([{ kind: 'script', script: sh`true` }], { shell, undoes });
+    expect(readFileSync(join(root, 'var/wanted'), 'utf8').split('\n')).toEqual([
+      ...undoes.map((id) => `${NEVER} ${id}`),
+      expect.stringMatching(/ s0$/),
+      '',
     ]);
   });
 

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { makePlan } from '../../../src/engine/plan.ts';
+import { digestOfWish, makePlan, wantedDigest } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import type { Desired } from '../../../src/engine/step.ts';
 import { desiredOf, type Spelt } from '../../helpers/spelt.ts';
@@ -59,5 +59,25 @@ describe('needs of a plan', () => {
       ['a', []],
       ['b', ['a']],
     ]);
+  });
+});
+
+describe('a script that is done in part', () => {
+  const done = { probe: 'seen', lines: ['digest 0f3a', ...[...'abcdefgh'].map((name) => `object ${name}`)] };
+  const action = { kind: 'script', script: ':', done: { ...done, stamp: 'digest' } } as const;
+  const reasonWith = (lines: readonly string[]): string | undefined => {
+    const phases = [{ id: 'p', title: '', summary: '', plan: () => [want('a', { action })] }];
+    return makePlan({ phases }, undefined, { h: { ...emptyState, probes: { seen: lines.join('\n') } } }).steps[0]?.reason;
+  };
+
+  test('is planned for what is missing, of which a few are named, and never its stamp', () => {
+    expect(reasonWith(done.lines)).toBeUndefined();
+    expect(reasonWith(done.lines.slice(1))).toBe('not done');
+    expect(reasonWith(done.lines.slice(2))).toBe('missing: object a');
+    expect(reasonWith(['object h'])).toBe('missing: object a, object b, object c, object d, object e and 2 more');
+  });
+
+  test('wants the same as in the records of hosts from before it had a stamp', () => {
+    expect(wantedDigest(want('a', { action }))).toBe(digestOfWish({ ...action, done }));
   });
 });

@@ -2,6 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { repair } from '../../../playbooks/repair.ts';
 import { sha256Of } from '../../../src/base/digest.ts';
+import { TIMER_FILE } from '../../../src/components/backup.ts';
 import { CNI_CONFIG, etcdStore, SUBNET_FILE } from '../../../src/components/flanneld.ts';
 import { parseManifests } from '../../../src/config/manifests.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
@@ -14,7 +15,7 @@ import { certificatesOf } from '../../../src/phases/issue-certificates.ts';
 import type { CertificateSpec } from '../../../src/pki/types.ts';
 import { driftOf } from '../../../src/verbs/drift.ts';
 import { DAEMON_FILES_PROBE } from '../../../src/view/daemon-files.ts';
-import { contextOf } from './context.ts';
+import { contextOf, statesAfter } from './context.ts';
 import { digest, installed } from './installed.ts';
 
 type Change = (state: HostState) => HostState;
@@ -45,6 +46,25 @@ const without =
 describe('drift', () => {
   test('is not there on hosts as they were left', () => {
     expect(drift(cluster({}))).toEqual([]);
+  });
+
+  const BACKUP = '  backup: { recipients: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p] }';
+
+  test.each([
+    ['scheduled backups', BACKUP],
+    ['a mirror', '  runtime: { registryMirrors: [{ registry: docker.io, endpoints: [https://mirror.example] }] }'],
+    ['a DNS cache', '  addons: { coredns: { nodeLocalCache: true } }'],
+  ])('is not the directory for %s that the cluster file wants for the first time', (_, now) => {
+    expect(drift(cluster({ now }))).toEqual([]);
+  });
+
+  test('is not what the cluster file wants again, or wants away again', () => {
+    const leaving = cluster({ then: BACKUP, now: '' });
+    const { recorded } = statesAfter(makePlan(apply, leaving, leaving.states).steps, leaving.states)['cp-1']!;
+    const remembering: Change = (state) => ({ ...state, recorded });
+    const withdrawn: Change = (state) => without(TIMER_FILE)(remembering(state));
+    expect(drift(cluster({ then: BACKUP, hosts: { 'cp-1': withdrawn } }))).toEqual([]);
+    expect(drift(cluster({ then: BACKUP, now: '', hosts: { 'cp-1': remembering } }))).not.toContain('cp-1/backup/withdraw: to be done');
   });
 
   describe.each([
@@ -343,11 +363,20 @@ describe('drift', () => {
       expect(pending(context)).toBe(1);
     });
 
+    test('is not a taint that has left the cluster file, which a plan names', () => {
+      const tainted = (text: string): string => `${text.replace(/(ours w-2 ".*)"/, '$1 gpu:NoSchedule"')}\ntaint w-2 gpu=:NoSchedule`;
+      const context = cluster({ hosts: { 'cp-1': told('nodes', tainted) } });
+      expect(drift(context)).toEqual([]);
+      expect(makePlan(apply, context, context.states).steps).toMatchObject([
+        { summary: 'set labels and taints of w-2, and take off gpu:NoSchedule', reason: 'not done' },
+      ]);
+    });
+
     test('is an object of your manifests that was deleted, while their files are the same', () => {
       const manifests = parseManifests([{ path: 'a.yaml', text: 'apiVersion: v1\nkind: ConfigMap\nmetadata: { name: a }\n' }]);
       const after = (applied: string): string[] =>
         drift({ ...cluster({ hosts: { 'cp-1': told('objects', (text) => `${text}\nmanifests ${sha256Of(applied)}`) } }), manifests });
-      expect(after(manifests.text)).toEqual(['cp-1/user-manifests/apply: not so: object v1 ConfigMap /a']);
+      expect(after(manifests.text)).toEqual(['cp-1/user-manifests/apply: missing: object v1 ConfigMap /a']);
       expect(after('another text')).toEqual([]);
     });
   });

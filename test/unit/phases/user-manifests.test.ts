@@ -46,11 +46,9 @@ describe('manifests of the cluster file', () => {
   test('are applied again when their text changed, or one of their objects is gone', () => {
     const states = statesAfter(planned(context), {});
     const edited = { ...context, states, manifests: { ...wanted, text: `${wanted.text}# a word\n` } };
-    expect(makePlan({ phases: [userManifests] }, edited, states).steps.map(({ reason }) => reason)).toEqual([
-      expect.stringMatching(/^not so: manifests [0-9a-f]{64}$/),
-    ]);
+    expect(makePlan({ phases: [userManifests] }, edited, states).steps.map(({ reason }) => reason)).toEqual(['not done']);
     const lines = states['cp-1']!.probes['objects']!.split('\n').filter((line) => !line.includes('keys'));
-    expect(planned(context, ...lines).map(({ reason }) => reason)).toEqual(['not so: object v1 Secret shop/keys']);
+    expect(planned(context, ...lines).map(({ reason }) => reason)).toEqual(['missing: object v1 Secret shop/keys']);
   });
 
   test('are not applied again for a Job that the cluster was to delete when it is done', () => {
@@ -59,7 +57,7 @@ describe('manifests of the cluster file', () => {
     const reasons = (...lines: string[]) =>
       planned({ ...context, manifests: jobs }, `manifests ${sha256Of(jobs.text)}`, ...lines).map(({ reason }) => reason);
     expect(reasons('object batch/v1 Job /stays')).toEqual([]);
-    expect(reasons()).toEqual(['not so: object batch/v1 Job /stays']);
+    expect(reasons()).toEqual(['missing: object batch/v1 Job /stays']);
   });
 
   test('are deleted by name when they left the files, what others live in last', () => {

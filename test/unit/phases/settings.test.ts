@@ -1,0 +1,105 @@
+import { describe, expect, test } from '@jest/globals';
+import { repair } from '../../../playbooks/repair.ts';
+import { NETWORK } from '../../../src/components/flanneld.ts';
+import type { Host } from '../../../src/config/cluster.ts';
+import { dnsCacheWish } from '../../../src/config/dns-cache.ts';
+import { makePlan } from '../../../src/engine/plan.ts';
+import { emptyState } from '../../../src/engine/state.ts';
+import type { Context } from '../../../src/phases/context/context.ts';
+import { keepingSettings } from '../../../src/phases/context/settings.ts';
+import { driftOf } from '../../../src/verbs/drift.ts';
+import { refuseChangesToTheRest } from '../../../src/verbs/guards/changes.ts';
+import { RUNNING_PROBE } from '../../../src/view/running.ts';
+import { contextOf } from './context.ts';
+import { installed } from './installed.ts';
+
+const USUAL = 'endpoint 127.0.0.1:6444\nbackend vxlan\nflag kube-proxy proxy-mode=iptables';
+const CACHE = '  addons: { coredns: { nodeLocalCache: true } }';
+
+interface Story {
+  then?: string;
+  now: string;
+  /** What the probe prints, on all hosts or by host. */
+  told?: string | ((host: string) => string);
+}
+
+/** A cluster that was installed as `then` says, and a cluster file that says `now`. */
+function cluster({ then = '', now, told = USUAL }: Story): Context {
+  const { context } = installed(contextOf(then));
+  const states = Object.entries(context.states).map(([name, state]) => [
+    name,
+    { ...state, probes: { ...state.probes, [RUNNING_PROBE.name]: typeof told === 'string' ? told : told(name) } },
+  ]);
+  return { ...context, cluster: contextOf(now).cluster, states: Object.fromEntries(states) as Context['states'] };
+}
+
+describe.each<[string, Story]>([
+  ['another backend', { now: '  network: { flannel: { backend: host-gw } }' }],
+  ['an MTU', { now: '  network: { flannel: { mtu: 1300 } }' }],
+  [
+    'another backend without the MTU',
+    { then: '  network: { flannel: { mtu: 1300 } }', now: '  network: { flannel: { backend: wireguard } }', told: 'backend vxlan 1350' },
+  ],
+  ['another mode of kube-proxy', { now: '  network: { proxy: { mode: ipvs } }' }],
+  ['a load balancer', { now: '  api: { endpoint: { host: lb.example.com } }' }],
+  ['no load balancer', { then: '  api: { endpoint: { host: lb.example.com, port: 443 } }', now: '', told: 'endpoint lb.example.com:443' }],
+])('with %s pending', (_, story) => {
+  const context = cluster(story);
+
+  test('the cluster is taken as it was installed', () => {
+    const { network, api } = contextOf(story.then).cluster;
+    const kept = keepingSettings(context).cluster;
+    expect([kept.network, kept.api.endpoint]).toEqual([network, api.endpoint]);
+  });
+
+  test('nothing is drift, and it stays pending', () => {
+    for (const one of [context, keepingSettings(context)]) {
+      const { drift, pending } = driftOf({ context: one, states: one.states, stamps: {} });
+      expect([drift, pending! > 0]).toEqual([[], true]);
+    }
+  });
+});
+
+test('certificates of API servers keep the name of an endpoint that is pending', () => {
+  expect(keepingSettings(cluster({ now: '  api: { endpoint: { host: lb.example.com } }' })).cluster.api.certSANs).toEqual([
+    'lb.example.com',
+  ]);
+});
+
+test('a DNS cache that is to come is not there, and one that is to go retires', () => {
+  expect(dnsCacheWish(keepingSettings(cluster({ now: CACHE })).cluster)).toBe(false);
+  expect(dnsCacheWish(keepingSettings(cluster({ then: CACHE, now: '' })).cluster)).toBe('retiring');
+});
+
+describe('the cluster file counts', () => {
+  const now = '  api: { endpoint: { host: lb.example.com } }';
+
+  test.each<[string, Story]>([
+    ['where somebody has edited all hosts', { now: '', told: 'endpoint evil.example.com:6443\nbackend host-gw 1000' }],
+    ['in the middle of a change', { now, told: (host) => (host === 'w-2' ? 'endpoint lb.example.com:6443' : USUAL) }],
+    ['where only workers tell', { now, told: (host) => (host === 'cp-1' ? '' : 'endpoint evil.example.com:6443') }],
+  ])('%s', (_, story) => {
+    const context = cluster(story);
+    expect(keepingSettings(context)).toBe(context);
+  });
+});
+
+test('a worker that was installed anew gets the backend of the others', () => {
+  const { states, ...rest } = cluster({ now: '  network: { flannel: { backend: host-gw } }' });
+  const context = keepingSettings({ ...rest, states: { ...states, 'w-2': emptyState } });
+  const step = makePlan(repair, context, context.states).steps.find(({ id }) => id === `w-2/flanneld/file${NETWORK}`);
+  expect(step?.action).toMatchObject({ content: { text: expect.stringContaining('"vxlan"') } });
+});
+
+test('no server leaves while a backend is pending that cannot be kept', () => {
+  const leaving = (story: Story) => (): void => {
+    const context = keepingSettings(cluster(story));
+    const hosts = context.cluster.hosts.map((host): Host => (host.name === 'w-2' ? { ...host, roles: ['control-plane'] } : host));
+    refuseChangesToTheRest({ ...context, cluster: { ...context.cluster, hosts }, limit: ['w-2'] });
+  };
+  const now = '  network: { flannel: { backend: host-gw } }';
+  const told = (host: string): string => (host === 'w-1' ? 'backend udp' : USUAL);
+  expect(leaving({ now, told })).toThrow('the control planes have vxlan, and not all nodes agree');
+  expect(leaving({ now })).not.toThrow();
+  expect(leaving({ now: '', told })).not.toThrow();
+});
