@@ -41,6 +41,8 @@ export interface UnitState {
   restarts: number;
   /** SLIPWAY_INPUTS of the running process. */
   digest: string | undefined;
+  /** That process runs a program of ours whose file was replaced or deleted since. */
+  replaced?: true;
 }
 
 /** Whether a unit runs, as every look at one tells it. */
@@ -176,6 +178,7 @@ export function parseState(output: string, commands: readonly string[]): HostSta
     needsReload: value['NeedDaemonReload'] === 'yes',
     path: value['FragmentPath']?.replace(/^\/lib\//, '/usr/lib/'),
     digest: digests.get(`/proc/${value['MainPID']}/environ`),
+    ...(section('replaced').includes(`/proc/${value['MainPID']}/exe`) && { replaced: true as const }),
   }));
 
   return {

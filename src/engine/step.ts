@@ -174,7 +174,10 @@ export interface Desired {
   concerns?: string;
   /** Planned only together with at least one of these steps, e.g. a wait after a restart. */
   onlyIfAny?: readonly StepId[];
-  /** Planned only because something that was so is not any more: never a wish of the cluster file. */
+  /**
+   * True: planned only because something that was so is not any more, never for a wish of the cluster file. False: always for such a wish, however often it
+   * was done before. Default: by the host's record.
+   */
   drift?: boolean;
   /** It takes away what these steps of its host have brought, and the host forgets them: to want them again is a change, and so is this step. */
   undoes?: readonly StepId[];

@@ -14,6 +14,7 @@ import { appliedObjects } from '../view/objects.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
 import { API_READY, serves } from './rollout/turn.ts';
 import { dropUnreadable } from './foreign/objects.ts';
+import { recordedOf } from './steps/drift.ts';
 import { installOn, stepsOf } from './steps/install.ts';
 import { certificateState, referenceState } from './issue-certificates.ts';
 import { applyManifest, manifestDigest, objectsIn, previewManifest, removeService, withNewPods } from './steps/manifests.ts';
@@ -127,7 +128,8 @@ function whose({ inventory }: Context, host: Host, { name }: CertificateSpec): s
 function withdrawals(context: Context): Desired[] {
   const host = controlPlanes(context.cluster)[0]!;
   if (!plannedHosts(context).includes(host)) return [];
-  return unwanted(context, host).flatMap(({ component: { name }, declaration: { manifests = [], certificates = [] } }): Desired[] => {
+  return unwanted(context, host).flatMap(({ component, declaration: { manifests = [], certificates = [] } }): Desired[] => {
+    const { name } = component;
     const names = manifests.map((manifest) => manifest.name);
     if (!names.some((each) => appliedObjects(stateOf(context, host)).applied.has(each))) return [];
     return [
@@ -140,6 +142,7 @@ function withdrawals(context: Context): Desired[] {
           manifests: names,
           files: certificates.flatMap(({ certificatePath, keyPath }) => [certificatePath, keyPath]),
         }),
+        undoes: [...recordedOf(context, host, component), ...names.map((each) => addonStep(host, each))],
         lane: 'api',
         needs: [apiStep(host)],
       },

@@ -28,6 +28,8 @@ export const backup: Phase<Context> = {
           host: host.name,
           summary: 'start the timer of its backups',
           action: { kind: 'script', script: START_TIMER, done: { probe: BACKUP_PROBE.name, lines: ['timer active'] } },
+          // A run may have ended between the file and this.
+          ...(stateOf(context, host).units[BACKUP_TIMER]?.needsReload ? { found: 'systemd has not read the changed timer' } : {}),
           needs: inputs.map(({ id }) => id),
           triggeredBy: [fileStep(host, component, TIMER_FILE)],
         },

@@ -130,6 +130,7 @@ function joinInTurn(
       host: by.name,
       summary: `add ${host.name} to etcd as a learner`,
       action: { kind: 'script', script: addLearner(host, lostMember(context, host, members)) },
+      drift: false,
       needs: outdated ? [...before, forgetStep(host)] : before,
       after: etcdMembers(context.cluster).map(admissionStep),
     };
@@ -138,6 +139,7 @@ function joinInTurn(
       host: by.name,
       summary: `promote ${host.name} when it has caught up`,
       action: promoteLearner(host, Math.max(180, context.cluster.rollout.timeoutSeconds) + secondsForData(dataSize(context, by))),
+      drift: false,
       needs: [unitStep(host, component)],
     };
     before = [promote.id];
@@ -169,6 +171,7 @@ const forgetMembership = (host: Host): Desired => ({
 ${KILL_API_SERVER}
 rm -rf ${DATA}/member ${HAS_SERVED}`,
   },
+  drift: false,
 });
 
 const isEnvironment = (step: Desired): step is Desired & { action: FileAction } =>

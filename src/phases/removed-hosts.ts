@@ -24,6 +24,7 @@ export const removedHosts: Phase<Context> = {
         lane: 'api',
         summary: `let ${hosts.map(({ name }) => name).join(', ')} be a node again after the removal`,
         action: { kind: 'script', script: untilDone(record(hosts, null), 60) },
+        drift: false,
       },
     ];
   },

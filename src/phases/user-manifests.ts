@@ -77,6 +77,8 @@ export const userManifests: Phase<Context> = {
         ...(out.length === 0 ? ['note the versions in which objects are written now'] : []),
       ].join('; '),
       action: { kind: 'script', script: pruneScript({ digest, wanted, left: left.map(stub) }) },
+      drift: false,
+      ...(wanted.length === 0 ? { undoes: [apply.id] } : {}),
     };
     return [...(wanted.length > 0 ? [apply] : []), ...(stale.length > 0 ? [prune] : [])];
   },

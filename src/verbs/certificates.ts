@@ -4,7 +4,7 @@ import { list } from '../base/words.ts';
 import { asFarAsKnown } from '../components/declare.ts';
 import { OPERATOR } from '../engine/step.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
-import { keepingSettings } from '../phases/context/settings.ts';
+import { keepingSettings } from '../phases/context/keeping.ts';
 import { certificatesOf } from '../phases/issue-certificates.ts';
 import { signsElsewhere } from '../pki/rotation.ts';
 import type { AuthorityRecord } from '../pki/types.ts';

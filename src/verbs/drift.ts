@@ -4,7 +4,7 @@ import { OPERATOR } from '../engine/step.ts';
 import { apply } from '../../playbooks/apply.ts';
 import { repair } from '../../playbooks/repair.ts';
 import type { Context } from '../phases/context/context.ts';
-import { keepingSettings } from '../phases/context/settings.ts';
+import { keepingWhatIsThere } from '../phases/context/keeping.ts';
 import { keepingVersions } from '../phases/context/versions.ts';
 import { isIndispensable } from '../phases/context/gather.ts';
 
@@ -29,18 +29,17 @@ export interface Comparison {
 /** What somebody changed on the hosts, as far as they were read. */
 export function driftOf({ context: read, states }: Gathered<Context>): Comparison {
   // Another version is no drift, and left to upgrade.
-  const context = keepingVersions(read);
-  const { unread = [], asWritten: cluster = context.cluster } = context;
+  const context = keepingVersions({ ...read, cluster: read.asWritten ?? read.cluster });
+  const { cluster, unread = [] } = context;
   // Without its address no file is known that names it.
   if (unread.some(({ host }) => isIndispensable(cluster, host)))
     return { drift: [], pending: undefined, notCompared: cluster.hosts.map(({ name }) => name) };
   const judged = ({ steps }: Plan): Plan['steps'] => steps.filter(({ host, accompanies }) => host !== OPERATOR && !accompanies);
-  const drift = judged(makePlan(repair, { ...keepingSettings(context), keepsSpecifications: true }, states));
+  const drift = judged(makePlan(repair, { ...keepingWhatIsThere(context), keepsSpecifications: true }, states));
   const mended = new Set(drift.map(({ id }) => id));
   return {
     drift: drift.map(({ host, id, summary, reason }) => ({ host, step: id, found: reason, repair: summary })),
-    pending: judged(makePlan(apply, { ...context, cluster, keepsSpecifications: false }, states)).filter(({ id }) => !mended.has(id))
-      .length,
+    pending: judged(makePlan(apply, { ...context, keepsSpecifications: false }, states)).filter(({ id }) => !mended.has(id)).length,
     notCompared: unread.map(({ host }) => host.name),
   };
 }

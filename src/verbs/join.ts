@@ -9,6 +9,7 @@ import { parseCluster } from '../config/parse.ts';
 import type { Finish } from '../engine/pipeline.ts';
 import { isFromElsewhere } from '../phases/admission.ts';
 import type { Reach } from '../phases/context/gather.ts';
+import { keepingWhatRuns } from '../phases/context/keeping.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying, type ChangingOptions } from './planning.ts';
 import { carryOut, noting, type Edit } from './run.ts';
@@ -24,7 +25,7 @@ export async function join(open: OpenCluster, { edit, ...options }: JoinOptions)
   const pipeline = applying(open, {
     ...options,
     playbook,
-    keepsWhatRuns: true,
+    keeping: keepingWhatRuns,
     whom: { reach },
     wider: (context) => (reach.beside === 'observer' && isFromElsewhere(context) ? { reach: { beside: 'all' } } : undefined),
   });

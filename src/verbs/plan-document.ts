@@ -103,6 +103,7 @@ const actions = {
         .strictObject({
           probe: z.string().describe('Name of the probe that was run while the host was read.'),
           lines: z.array(z.string()).describe('Lines that the probe prints when nothing is to be done.'),
+          stamp: z.string().exactOptional().describe('First word of the lines that only record what it was done with.'),
         })
         .exactOptional()
         .describe('How to see that it is done already. Without it the step runs whenever it is planned.'),

@@ -7,7 +7,6 @@ import { readDiffs, type Diffs } from '../engine/current.ts';
 import type { Playbook } from '../engine/phase.ts';
 import { preparePlan, type Gathered } from '../engine/pipeline.ts';
 import type { Context } from '../phases/context/context.ts';
-import { keepingWhatRuns } from '../phases/context/settings.ts';
 import { artefactsToFetch } from '../phases/fetch-artifacts.ts';
 import { namedCertificates } from './certificates.ts';
 import { checkFlags, fetchAndCheckFlags, uncheckedWarning, type Unchecked } from './check-flags.ts';
@@ -45,8 +44,8 @@ export interface Planning extends Pick<VerbPipeline, 'playbook' | 'by' | 'gather
 
 /** What is planned, and for whom. */
 export interface Wanted extends PlanningOptions, Pick<Context, 'upgrading' | 'rotating' | 'keepsSpecifications'> {
-  /** The verb leaves versions and the network alone, whatever the cluster file says: see keepingWhatRuns. */
-  keepsWhatRuns?: boolean;
+  /** Puts what the verb leaves alone in the place of what the cluster file says: see phases/context/keeping.ts. */
+  keeping?: (context: Context) => Context;
   /** etcd gets data of another time: today's manifests say nothing of what belongs there, and files of this machine may be lost. */
   restoring?: boolean;
   playbook?: VerbPipeline['playbook'];
@@ -88,7 +87,7 @@ export function planning(
     skipUnreachable = false,
     acceptOutage,
     upgrading,
-    keepsWhatRuns = false,
+    keeping = (context) => context,
     keepsSpecifications,
     restoring = false,
     renewing,
@@ -129,9 +128,10 @@ export function planning(
       const first = await read(whom);
       const more = wider?.(first.context);
       const gathered = more ? await read(more) : first;
-      const asked = renewing && namedCertificates(gathered.context, renewing);
+      const found = keeping(gathered.context);
+      const asked = renewing && namedCertificates(found, renewing);
       const context = {
-        ...gathered.context,
+        ...found,
         manifests,
         ownFiles,
         outageAccepted: acceptOutage,
@@ -141,7 +141,7 @@ export function planning(
         rotating,
         keepsSpecifications,
       };
-      return { ...gathered, context: keepsWhatRuns ? keepingWhatRuns(context) : context };
+      return { ...gathered, context };
     },
     fetchFirst: async ({ context }) => {
       const wanted = bundle ? artefactsToFetch(context) : await compareLock(context, open);

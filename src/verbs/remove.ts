@@ -3,7 +3,7 @@ import { isSlipwayError, reworded } from '../base/errors.ts';
 import { removeHosts } from '../config/edit.ts';
 import { readDiffs } from '../engine/current.ts';
 import type { Finish } from '../engine/pipeline.ts';
-import { keepingSettings } from '../phases/context/settings.ts';
+import { keepingSettings } from '../phases/context/keeping.ts';
 import type { Removal } from '../phases/remove/removal.ts';
 import { reachFor } from './join.ts';
 import type { OpenCluster } from './open/cluster.ts';

@@ -2,6 +2,7 @@ import { renew as renewPlaybook } from '../../playbooks/renew.ts';
 import { repair as playbook } from '../../playbooks/repair.ts';
 import type { Finish, Gathered } from '../engine/pipeline.ts';
 import type { Context } from '../phases/context/context.ts';
+import { keepingWhatIsThere } from '../phases/context/keeping.ts';
 import { plan } from './apply.ts';
 import { driftOf } from './drift.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -34,7 +35,7 @@ export const planRenewal = (open: OpenCluster, { names, ...options }: PlanningOp
 const renewing = (names: readonly string[]): Wanted => ({ ...leavingTheRest, playbook: renewPlaybook, renewing: names });
 
 /** What the file wants otherwise is left to apply, and so is its outage. */
-const leavingTheRest: Wanted = { acceptOutage: true, keepsWhatRuns: true, keepsSpecifications: true };
+const leavingTheRest: Wanted = { acceptOutage: true, keeping: keepingWhatIsThere, keepsSpecifications: true };
 
 async function mend(open: OpenCluster, options: ChangingOptions & Wanted): Promise<Mended> {
   const pipeline = applying(open, options);

@@ -68,8 +68,8 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
     record: async (gathered) => {
       await pipeline.record?.(gathered);
       unreached = (gathered.context.skipped ?? []).map(({ host }) => host.name);
-      // A run that gave the hosts other recipients may have ended before it came here.
-      const changed = context ?? (backupsFrom(gathered.context).behind.length > 0 ? gathered.context : undefined);
+      // The run that made the changes may have ended before it came here.
+      const changed = context ?? (backupsFrom(gathered.context).wantsCopy ? gathered.context : undefined);
       context = undefined;
       // First, because the copies take the names along.
       try {

@@ -11,7 +11,7 @@ import type { Host } from '../config/cluster.ts';
 import type { Gathered } from '../engine/pipeline.ts';
 import type { Context } from '../phases/context/context.ts';
 import { knownName, nodeOf } from '../phases/context/known-nodes.ts';
-import { keepingSettings } from '../phases/context/settings.ts';
+import { keepingSettings } from '../phases/context/keeping.ts';
 import { backupsFrom, STATE_BEHIND } from '../view/backups.ts';
 import { hasLostData } from '../view/members.ts';
 import { registeredNodes, type Node } from '../view/nodes.ts';

@@ -8,11 +8,9 @@ import { keepingVersions } from '../phases/context/versions.ts';
 import { reconnect } from '../phases/reconnect.ts';
 import { ours } from '../phases/reset/ours.ts';
 import { registerStep, revivedStep, unitStep } from '../phases/steps/step-ids.ts';
-import { knownMembers } from '../view/members.ts';
-import { registeredNodes } from '../view/nodes.ts';
 import { warnOfLiveEdits } from './live-edits.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { isToCome, looksWell, verifyCluster } from './verify.ts';
+import { looksWell, verifyCluster } from './verify.ts';
 
 type Verification = (ended: Ended<Context>, open: OpenCluster) => Promise<void>;
 
@@ -39,21 +37,12 @@ export const theRestWorks: Verification = async ({ context, steps }, open) => {
  */
 export const whatWasMendedWorks: Verification = async ({ context, steps, readAgain }, open) => {
   warnOfLiveEdits({ context, steps }, open);
-  const kept = (read: Context): Context => withNewCertificates(keepingAddons(withoutThoseToCome(read)), open);
+  const kept = (read: Context): Context => withNewCertificates(keepingAddons(read), open);
   if (steps.length === 0) return verifyCluster(open, { context: kept(context), quick: true });
   const wasAway = steps.some(bringsNodeBack);
   const now = kept(wasAway ? context : await readAgain());
   await verifyCluster(open, { context: now, quick: !wasAway && looksWell(open, now) });
 };
-
-/** Hosts that have not joined yet are left to join and apply. Only the API and etcd can tell them from those that were installed anew. */
-function withoutThoseToCome(context: Context): Context {
-  const members = knownMembers(context)?.members.map(({ name }) => name);
-  if (members === undefined || registeredNodes(context) === undefined) return context;
-  const planned = plannedHosts(context);
-  const there = planned.filter((host) => !isToCome(context, host) || members.includes(host.name));
-  return there.length === planned.length ? context : { ...context, limit: there.map(({ name }) => name) };
-}
 
 const bringsNodeBack = ({ id, host: name, phase }: Step): boolean =>
   phase === reconnect.id || [unitStep({ name }, kubelet), registerStep({ name }), revivedStep({ name }, 'node')].includes(id);

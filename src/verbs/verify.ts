@@ -6,8 +6,7 @@ import { glance, quickVerify, verify as everyCheck, type Answer, type VerifyOpti
 import { COMING_UP, type VerifyContext } from '../checks/verify/verify.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
 import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
-import { keepingSettings } from '../phases/context/settings.ts';
-import { registeredNodes } from '../view/nodes.ts';
+import { isToCome, keepingSettings } from '../phases/context/keeping.ts';
 import { runningOn } from '../view/running.ts';
 import { versionHint } from './guards/changes.ts';
 import { identityProblem } from './guards/identity.ts';
@@ -122,9 +121,6 @@ export function judgedHosts(context: Context): Host[] {
   const planned = new Set(plannedHosts(context));
   return context.cluster.hosts.filter((host) => host.name in context.facts && (planned.has(host) || !isToCome(context, host)));
 }
-
-/** Whether nothing but the cluster file has heard of it. */
-export const isToCome = (context: Context, host: Host): boolean => isBare(context, host) && !registeredNodes(context)?.has(host.name);
 
 function verifyContext({ runner, emit, stop }: OpenCluster, { context, current, problem }: Known, wait?: number): VerifyContext {
   const { facts, states, versions, hostVersions, inventory, now, render, limit } = context;

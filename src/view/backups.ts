@@ -13,6 +13,8 @@ export interface ScheduledBackups {
   stopped: string[];
   /** Hosts that have no copy of the state directory for the keys that their backups are for. */
   behind: string[];
+  /** Whether some host has no copy from after its last change. */
+  wantsCopy: boolean;
 }
 
 export const STATE_BEHIND = 'its backups have no state directory, or one for keys that the cluster file named before';
@@ -57,6 +59,7 @@ export function scheduledBackups(
     ...(failed === undefined ? {} : { failed }),
     stopped: known.flatMap(({ host, lines }) => (lines.includes('timer active') ? [] : [host])),
     behind: known.flatMap(({ host, lines }) => (lines.includes('state behind') ? [host] : [])),
+    wantsCopy: known.some(({ lines }) => lines.some((line) => line.startsWith('state '))),
   };
 }
 

@@ -39,6 +39,10 @@ describe('while the cluster file has another network, and a host that has not jo
     expect(await lab.on('cp-2', 'systemctl is-active api-endpoint')).toBe('active');
   });
 
+  test('the certificates of the load balancers on the nodes are renewed with the others', async () => {
+    expect((await lab.ok('certs', 'renew', '--yes')).stderr).toMatch(/issue .* for cp-2 .*api-endpoint/);
+  });
+
   test('a worker joins as the others are', async () => {
     const { stderr } = await lab.ok('join', 'w-1', '--yes');
     expect(stderr).toContain('Every node reaches the API: 127.0.0.1:6444');
@@ -49,6 +53,13 @@ describe('while the cluster file has another network, and a host that has not jo
   test('a control plane leaves, and firewalls go on letting in the tunnel and the DNS cache', async () => {
     await lab.ok('remove', 'cp-2', '--yes');
     expect(await lab.on('w-1', `cat ${OPENED_PORTS}`)).toMatch(/(?=[^]* udp 8472$)(?=[^]* udp 53$)/m);
+  });
+
+  test('it is not added to etcd by repair when its line is back, though it was added once', async () => {
+    await wanting(INSTALLED);
+    for (const verb of ['join', 'remove']) await lab.ok(verb, 'cp-2', '--yes');
+    await wanting(INSTALLED);
+    expect(await drift()).toEqual([]);
   });
 
   test('what is applied then takes effect', async () => {
@@ -89,5 +100,21 @@ describe('what comes into the cluster file, and leaves it', () => {
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
     await lab.on('cp-1', `echo ${identity} | /opt/slipway/bin/age -d -i - /var/lib/slipway/state/*.age >/dev/null`);
     expect((await lab.ok('status')).stdout).not.toContain('slipway state push');
+  });
+});
+
+describe('what a run has begun and not finished', () => {
+  test('is seen: a daemon that runs the program which was replaced', async () => {
+    const started = 'systemctl show -P InvocationID kube-proxy';
+    const before = await lab.on('w-1', `cd /opt/slipway/kube-proxy/*/ && cp -p kube-proxy new && mv new kube-proxy && ${started}`);
+    expect((await lab.ok('repair', '--yes')).stderr).toContain('runs a program that was replaced');
+    expect(await lab.on('w-1', started)).not.toBe(before);
+    expect(await drift()).toEqual([]);
+  });
+
+  test('and a timer whose file systemd has not read', async () => {
+    await lab.on('cp-1', 'touch /etc/systemd/system/slipway-backup.timer');
+    expect((await lab.ok('apply', '--yes')).stderr).toContain('systemd has not read the changed timer');
+    expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
   });
 });

@@ -11,6 +11,7 @@ export const unit: Kind<UnitAction> = {
     if (!found.enabled) return 'not enabled';
     if (running && found.active !== 'active') return `is ${found.active}`;
     if (running && found.digest !== digest) return 'runs with other settings';
+    if (running && found.replaced) return 'runs a program that was replaced';
     if (found.path !== undefined && found.path !== path) return `systemd has read ${found.path}`;
     if (found.needsReload) return 'systemd has not read the changed unit';
     return undefined;

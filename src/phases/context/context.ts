@@ -17,7 +17,7 @@ import type { Render } from './templates.ts';
 export interface Context {
   /** Normalised: every host has its final name and private address. */
   cluster: Cluster;
-  /** What the cluster file says, where `cluster` has settings of the nodes in its place: see keepingSettings. */
+  /** What the cluster file says, where `cluster` has what is there in its place: see keeping.ts. */
   asWritten?: Cluster | undefined;
   /** Names of the only hosts that may be planned for; undefined: all. */
   limit?: readonly string[] | undefined;

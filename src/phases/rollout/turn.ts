@@ -37,7 +37,9 @@ export const serves = (...[context, host, unit]: Parameters<typeof stateOfUnit>)
 export function restarts(context: Context, { host, start }: Installation): boolean {
   if (start === undefined) return false;
   const { name, digest } = start.action;
-  return isLoaded(context, host, name) && serves(context, host, name) && stateOfUnit(context, host, name)!.digest !== digest;
+  if (!isLoaded(context, host, name) || !serves(context, host, name)) return false;
+  const unit = stateOfUnit(context, host, name)!;
+  return unit.digest !== digest || unit.replaced === true;
 }
 
 /** Shell text that fails unless the unit runs. A restart that was ordered and has not begun leaves it active. */

@@ -29,8 +29,8 @@ export function isDrift(context: Context): (step: Desired) => boolean {
     const recorded = context.states[step.host]?.recorded ?? {};
     const whole = [kubelet, etcd].some((component) => unitStep({ name: step.host }, component) in recorded);
     if (!whole || step.undoes) return false;
-    if (step.drift) return true;
-    return step.id in recorded ? isAsRecorded(context, step) : lasting.includes(step.action.kind) && !isForNewFiles(context, step);
+    if (step.drift !== undefined) return step.drift;
+    return step.id in recorded ? isAsRecorded(context, step) : lasting.includes(step.action.kind) && !isForWhatIsNew(context, step);
   };
 }
 
@@ -40,14 +40,18 @@ export function isAsRecorded({ states }: Context, step: Desired): boolean {
   return recorded !== undefined && (recorded === wantedDigest(step) || recorded === wantedDigest({ action: step.action }));
 }
 
-/** A directory for files that were never written comes with them. */
-function isForNewFiles(context: Context, { host: name, action }: Desired): boolean {
-  if (action.kind !== 'directory') return false;
+/** It comes with a component that the host never had, or is a directory for files that were never written. */
+function isForWhatIsNew(context: Context, { id, host: name, action }: Desired): boolean {
   const host = context.cluster.hosts.find((one) => one.name === name)!;
-  const files = stepsOf(installOn(context, host, ...components)).filter(
-    ({ action: other }) => other.kind === 'file' && other.path.startsWith(`${action.path}/`),
+  const areNew = (steps: readonly Desired[]): boolean =>
+    steps.length > 0 && !steps.some((step) => step.id in stateOf(context, host).recorded);
+  const installations = installOn(context, host, ...components);
+  const isWithin = ({ action: other }: Desired): boolean =>
+    action.kind === 'directory' && other.kind === 'file' && other.path.startsWith(`${action.path}/`);
+  return (
+    areNew(stepsOf(installations.filter(({ inputs }) => inputs.some((step) => step.id === id)))) ||
+    areNew(stepsOf(installations).filter(isWithin))
   );
-  return files.length > 0 && !files.some(({ id }) => id in stateOf(context, host).recorded);
 }
 
 /** The steps of a component that were done on a host. */

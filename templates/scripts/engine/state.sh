@@ -28,7 +28,10 @@ s_read_units() {
 }
 s_tries=20
 until s_read_units || [ $((s_tries -= 1)) = 0 ]; do sleep 0.1; done
-printf '%s\n' '@units' "$s_units" '@digests' "$s_digests"
+printf '%s\n' '@units' "$s_units" '@digests' "$s_digests" '@replaced'
+set --
+for s_p in $s_pids; do set -- "$@" "/proc/$s_p/exe"; done
+[ $# = 0 ] || find "$@" -maxdepth 0 -lname "$OPT/* (deleted)" 2>/dev/null
 echo '@record'
 cat "$RECORD" 2>/dev/null
 echo '@users'

@@ -1,6 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { parse } from 'yaml';
 import { apply } from '../../../playbooks/apply.ts';
+import { repair } from '../../../playbooks/repair.ts';
 import { DNS_CACHE, DNS_CACHE_FILE } from '../../../src/components/dns-cache.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
@@ -46,13 +47,14 @@ test('the directory of the cache is there before its file, whenever the kubelet 
 test('a cache that left the cluster file leaves the nodes without the pods beside it, and not by a repair', () => {
   const context = contextOf();
   const found = { [DNS_CACHE_FILE]: { sha256: '', mode: '0600', owner: 'root:root' } };
-  const states = { ...context.states, 'w-1': { ...emptyState, files: found } };
-  const planned = (keepsSpecifications: boolean): unknown[] =>
-    makePlan(apply, { ...context, states, keepsSpecifications }, states)
+  const recorded = { 'w-1/kubelet/unit': 'a' };
+  const states = { ...context.states, 'w-1': { ...emptyState, files: found, recorded } };
+  const planned = (playbook: typeof apply): unknown[] =>
+    makePlan(playbook, { ...context, states }, states)
       .steps.filter(({ summary }) => summary.includes('DNS cache'))
       .map(({ host, action }) => [host, action]);
-  expect(planned(false)).toEqual([
+  expect(planned(apply)).toEqual([
     ['w-1', { kind: 'script', script: 'rm -f /etc/slipway/pods/dns-cache.yaml\nrmdir /etc/slipway/pods 2>/dev/null || :' }],
   ]);
-  expect(planned(true)).toEqual([]);
+  expect(planned(repair)).toEqual([]);
 });

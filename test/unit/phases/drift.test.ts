@@ -4,6 +4,7 @@ import { repair } from '../../../playbooks/repair.ts';
 import { sha256Of } from '../../../src/base/digest.ts';
 import { TIMER_FILE } from '../../../src/components/backup.ts';
 import { CNI_CONFIG, etcdStore, SUBNET_FILE } from '../../../src/components/flanneld.ts';
+import type { Host } from '../../../src/config/cluster.ts';
 import { parseManifests } from '../../../src/config/manifests.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
@@ -56,6 +57,28 @@ describe('drift', () => {
     ['a DNS cache', '  addons: { coredns: { nodeLocalCache: true } }'],
   ])('is not the directory for %s that the cluster file wants for the first time', (_, now) => {
     expect(drift(cluster({ now }))).toEqual([]);
+  });
+
+  test('is not the user and the directories of a role that a host is to get', () => {
+    const members = 'data\nmember, 1abc, started, cp-1, https://10.0.0.11:2380, x, false';
+    const { cluster: before, ...rest } = cluster({ hosts: { 'cp-1': (state) => ({ ...state, probes: { ...state.probes, members } }) } });
+    const hosts = before.hosts.map((host): Host => (host.name === 'w-1' ? { ...host, roles: ['control-plane', 'etcd'] } : host));
+    expect(drift({ ...rest, cluster: { ...before, hosts } }).filter((line) => /\/(user|directory)/.test(line))).toEqual([]);
+  });
+
+  test('is a daemon that still runs a program which an earlier run has replaced', () => {
+    const hosts = { 'w-1': unit('kube-proxy.service', { replaced: true }) };
+    expect(drift(cluster({ hosts }))).toEqual(['w-1/kube-proxy/unit: runs a program that was replaced']);
+  });
+
+  test('is never the deletion of what has left your manifests, though the same was done before', () => {
+    const stale = '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a"}}';
+    const listing: Change = (state) => ({ ...state, probes: { ...state.probes, objects: `${state.probes['objects']}\n${stale}` } });
+    const manifests = parseManifests([]);
+    const first = { ...cluster({ hosts: { 'cp-1': listing } }), manifests };
+    const { steps } = makePlan(apply, first, first.states);
+    expect(steps.map(({ id }) => id)).toEqual(['cp-1/user-manifests/prune']);
+    expect(drift({ ...first, states: statesAfter(steps, first.states) })).toEqual([]);
   });
 
   test('is not what the cluster file wants again, or wants away again', () => {

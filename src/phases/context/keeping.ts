@@ -7,6 +7,8 @@ import { kubelet, KUBELET_CONFIG, KUBELET_KUBECONFIG } from '../../components/ku
 import { API_ENDPOINT_PORT, apiNames, isControlPlane, isNode, nodeApiServer } from '../../components/topology.ts';
 import { NOTICE_SECONDS, PROXY_MODES, type Cluster, type Host } from '../../config/cluster.ts';
 import { hasDnsCache } from '../../config/dns-cache.ts';
+import { knownMembers, peerUrl } from '../../view/members.ts';
+import { registeredNodes } from '../../view/nodes.ts';
 import { runningOn } from '../../view/running.ts';
 import { isAsRecorded } from '../steps/drift.ts';
 import { installOn } from '../steps/install.ts';
@@ -14,6 +16,8 @@ import { fileStep } from '../steps/step-ids.ts';
 import { backendOf } from './backends.ts';
 import { isBare, stateOf, wasRead, type Context } from './context.ts';
 import { keepingVersions } from './versions.ts';
+
+const instead = (context: Context, cluster: Cluster): Context => ({ ...context, cluster, asWritten: context.asWritten ?? context.cluster });
 
 /** A field of the cluster file on which nodes must agree, or on which it depends what they are made of. */
 interface Setting<T> {
@@ -43,7 +47,7 @@ const keeping =
     const isPending = witnesses.some(
       (host) => isControlPlane(host) && wasRead(context, host) && !isBare(context, host) && isPendingOn(host),
     );
-    return isPending ? { ...context, cluster: put(cluster, value), asWritten: context.asWritten ?? cluster } : context;
+    return isPending ? instead(context, put(cluster, value)) : context;
   };
 
 type Flannel = Cluster['network']['flannel'];
@@ -120,3 +124,20 @@ export const keepingSettings = (context: Context): Context => ALL.reduce((kept, 
 
 /** The same context for a verb that is not there to change the cluster: a host that it makes fits the others, and they get no part of a pending change. */
 export const keepingWhatRuns = (context: Context): Context => keepingSettings(keepingVersions(context));
+
+/** Whether it has nothing of ours, and no node. */
+export const isToCome = (context: Context, host: Host): boolean => isBare(context, host) && !registeredNodes(context)?.has(host.name);
+
+/** Without the hosts that have not joined yet. Only the API and etcd can tell them from those that were installed anew. */
+function keepingHosts(context: Context): Context {
+  const { cluster } = context;
+  const members = knownMembers(context)?.members;
+  if (members === undefined || registeredNodes(context) === undefined) return context;
+  const hosts = cluster.hosts.filter(
+    (host) => !isToCome(context, host) || members.some((member) => member.name === host.name || member.peerUrl === peerUrl(host)),
+  );
+  return hosts.length === cluster.hosts.length ? context : instead(context, { ...cluster, hosts });
+}
+
+/** The same for a verb that adds no host either. */
+export const keepingWhatIsThere = (context: Context): Context => keepingWhatRuns(keepingHosts(context));

@@ -6,7 +6,7 @@ import { dnsCacheWish } from '../../../src/config/dns-cache.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { keepingSettings } from '../../../src/phases/context/settings.ts';
+import { keepingSettings, keepingWhatIsThere } from '../../../src/phases/context/keeping.ts';
 import { driftOf } from '../../../src/verbs/drift.ts';
 import { refuseChangesToTheRest } from '../../../src/verbs/guards/changes.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
@@ -102,4 +102,19 @@ test('no server leaves while a backend is pending that cannot be kept', () => {
   expect(leaving({ now, told })).toThrow('the control planes have vxlan, and not all nodes agree');
   expect(leaving({ now })).not.toThrow();
   expect(leaving({ now: '', told })).not.toThrow();
+});
+
+test('a bare host is yet to come only where the API and etcd answer, and know nothing of it', () => {
+  const kept = (probes: Record<string, string>): string[] => {
+    const { states, ...rest } = cluster({ now: '' });
+    const told = { ...states['cp-1']!, probes: { ...states['cp-1']!.probes, ...probes } };
+    return keepingWhatIsThere({ ...rest, states: { ...states, 'cp-1': told, 'w-2': emptyState } }).cluster.hosts.map(({ name }) => name);
+  };
+  const members = 'member, 1abc, started, cp-1, https://10.0.0.11:2380, x, false';
+  const nodes = 'ready cp-1 True\nready w-1 True';
+  expect(kept({ members, nodes })).toEqual(['cp-1', 'w-1']);
+  expect(kept({ members, nodes: `${nodes}\nready w-2 Unknown` })).toContain('w-2');
+  expect(kept({ members: `${members}\nmember, 2abc, started, w-2, https://10.0.0.22:2380, x, false`, nodes })).toContain('w-2');
+  expect(kept({ members, nodes: '' })).toContain('w-2');
+  expect(kept({ members: '', nodes })).toContain('w-2');
 });
