@@ -1,7 +1,6 @@
 import { bug } from '../base/errors.ts';
 import { LOCAL_BACKUPS } from '../config/schema.ts';
 import type { BackupSchedule, Bucket, Cluster } from '../config/cluster.ts';
-import { RECORD } from '../engine/state.ts';
 import type { Component, FileSpec, PackageUse } from './component.ts';
 import { ETCDCTL_AT_URL, SNAPSHOT_SCRIPT } from './etcd.ts';
 import { startTimer } from './systemd.ts';
@@ -24,7 +23,7 @@ export const RESULTS = '/var/lib/slipway/backup';
 /**
  * Prints `timer active` where there is a timer, and `service activating` while a backup is being made; `success SECONDS BYTES PATH` of the last one, and
  * `failure SECONDS WHY` when one that was begun later did not come to a good end; times are in seconds since 1970. Prints `state behind` where the
- * state directory was not copied here since the recipients were written: it may be for other keys; else `state old` where a run has been here since.
+ * state directory was not copied here since the recipients were written: it may be for other keys.
  */
 export const BACKUP_PROBE = {
   name: 'backup',
@@ -32,9 +31,7 @@ export const BACKUP_PROBE = {
 echo "timer $(systemctl is-active ${BACKUP_TIMER})"
 echo "service $(systemctl is-active ${SERVICE})"
 for s_r in success failure; do sed "s/^/$s_r /;q" ${RESULTS}/$s_r 2>/dev/null; done
-for s_r in ${STATE_COPIES}/*.age; do
-  if [ ! -e "$s_r" ] || [ ${RECIPIENTS} -nt "$s_r" ]; then echo 'state behind'; elif [ ${RECORD} -nt "$s_r" ]; then echo 'state old'; fi
-done`,
+for s_r in ${STATE_COPIES}/*.age; do [ -e "$s_r" ] && [ ! ${RECIPIENTS} -nt "$s_r" ] || echo 'state behind'; done`,
 };
 
 export const START_TIMER = startTimer(BACKUP_TIMER, SERVICE);

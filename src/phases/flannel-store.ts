@@ -6,7 +6,7 @@ import { etcdStore, flannelConfig } from '../components/flanneld.ts';
 import { etcdMembers, leasesInEtcd } from '../components/topology.ts';
 import type { Phase } from '../engine/phase.ts';
 import type { Desired } from '../engine/step.ts';
-import type { Context } from './context/context.ts';
+import { isBare, type Context } from './context/context.ts';
 import { untilDone } from './steps/manifests.ts';
 import { observerOf } from './nodes.ts';
 import { flannelStoreStep } from './steps/step-ids.ts';
@@ -56,6 +56,8 @@ export const flannelStore: Phase<Context> = {
             stamp: 'config',
           },
         },
+        // The user of a member that was removed comes back with that member, and not with its line.
+        ...(etcdMembers(cluster).some((host) => isBare(context, host)) ? { drift: false } : {}),
       } satisfies Desired,
     ];
   },

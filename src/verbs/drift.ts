@@ -29,7 +29,7 @@ export interface Comparison {
 /** What somebody changed on the hosts, as far as they were read. */
 export function driftOf({ context: read, states }: Gathered<Context>): Comparison {
   // Another version is no drift, and left to upgrade.
-  const context = keepingVersions({ ...read, cluster: read.asWritten ?? read.cluster });
+  const context = keepingVersions({ ...read, ...read.asked });
   const { cluster, unread = [] } = context;
   // Without its address no file is known that names it.
   if (unread.some(({ host }) => isIndispensable(cluster, host)))

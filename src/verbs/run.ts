@@ -9,7 +9,7 @@ import type { Plan } from '../engine/plan.ts';
 import type { Context } from '../phases/context/context.ts';
 import { explainDrain } from '../phases/steps/drain.ts';
 import { operator } from '../phases/context/operator.ts';
-import { backupsFrom } from '../view/backups.ts';
+import { hasOldCopy } from '../view/backups.ts';
 import { noteNodeNames } from './node-names.ts';
 import { serversReliedOn } from './guards/quorum.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -69,7 +69,7 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
       await pipeline.record?.(gathered);
       unreached = (gathered.context.skipped ?? []).map(({ host }) => host.name);
       // The run that made the changes may have ended before it came here.
-      const changed = context ?? (backupsFrom(gathered.context).wantsCopy ? gathered.context : undefined);
+      const changed = context ?? (hasOldCopy(gathered.context) ? gathered.context : undefined);
       context = undefined;
       // First, because the copies take the names along.
       try {

@@ -1,6 +1,7 @@
-import { BACKUP_PROBE } from '../components/backup.ts';
+import { BACKUP_PROBE, STATE_COPIES, TIMER_FILE } from '../components/backup.ts';
 import { isEtcdMember } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
+import { RECORD } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
 
 /** The backups that hosts make by themselves. Times are in milliseconds since 1970. */
@@ -13,8 +14,6 @@ export interface ScheduledBackups {
   stopped: string[];
   /** Hosts that have no copy of the state directory for the keys that their backups are for. */
   behind: string[];
-  /** Whether some host has no copy from after its last change. */
-  wantsCopy: boolean;
 }
 
 export const STATE_BEHIND = 'its backups have no state directory, or one for keys that the cluster file named before';
@@ -59,10 +58,18 @@ export function scheduledBackups(
     ...(failed === undefined ? {} : { failed }),
     stopped: known.flatMap(({ host, lines }) => (lines.includes('timer active') ? [] : [host])),
     behind: known.flatMap(({ host, lines }) => (lines.includes('state behind') ? [host] : [])),
-    wantsCopy: known.some(({ lines }) => lines.some((line) => line.startsWith('state '))),
   };
 }
 
 /** As the hosts were read last. */
 export const backupsFrom = ({ cluster, states, now }: Observed & { now: number }): ScheduledBackups =>
   scheduledBackups(cluster.hosts, { printed: ({ name }) => states[name]?.probes[BACKUP_PROBE.name], now });
+
+/** Prints `old` where backups take no copy of the state directory along that is from after the last step on their host. */
+export const STATE_COPY_PROBE = {
+  name: 'state-copy',
+  script: `[ ! -e ${TIMER_FILE} ] || for s_c in ${STATE_COPIES}/*.age; do [ -e "$s_c" ] && [ ! ${RECORD} -nt "$s_c" ] || echo old; done`,
+};
+
+export const hasOldCopy = ({ cluster, states }: Observed): boolean =>
+  cluster.hosts.filter(isEtcdMember).some(({ name }) => states[name]?.probes[STATE_COPY_PROBE.name]?.includes('old'));

@@ -17,8 +17,8 @@ import type { Render } from './templates.ts';
 export interface Context {
   /** Normalised: every host has its final name and private address. */
   cluster: Cluster;
-  /** What the cluster file says, where `cluster` has what is there in its place: see keeping.ts. */
-  asWritten?: Cluster | undefined;
+  /** What cluster file and command line say, where `cluster` or `limit` have what is there in its place: see keeping.ts. */
+  asked?: Pick<Context, 'cluster' | 'limit'> | undefined;
   /** Names of the only hosts that may be planned for; undefined: all. */
   limit?: readonly string[] | undefined;
   /** The observer, whether the limit names it or not; undefined: see observerOf. */

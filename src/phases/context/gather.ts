@@ -25,6 +25,7 @@ import type { Context } from './context.ts';
 import { CNI_PLUGINS, MIRRORS_PROBE } from '../../components/containerd.ts';
 import { ownedRoots } from '../steps/install.ts';
 import { identityFiles, STAGES_PROBE } from './identity.ts';
+import { STATE_COPY_PROBE } from '../../view/backups.ts';
 import { DAEMON_FILES_PROBE } from '../../view/daemon-files.ts';
 import { DNS_CACHE_PODS_PROBE } from '../../view/dns-cache-pods.ts';
 import { LOOSE_PODS_PROBE } from '../../view/loose-pods.ts';
@@ -357,6 +358,7 @@ const inspectRequest: InspectRequest = {
     IDENTITY_PROBE,
     STAGES_PROBE,
     BACKUP_PROBE,
+    STATE_COPY_PROBE,
     CERTIFICATES_PROBE,
     MIRRORS_PROBE,
     DNS_CACHE_PODS_PROBE,

@@ -14,10 +14,13 @@ import { isAsRecorded } from '../steps/drift.ts';
 import { installOn } from '../steps/install.ts';
 import { fileStep } from '../steps/step-ids.ts';
 import { backendOf } from './backends.ts';
-import { isBare, stateOf, wasRead, type Context } from './context.ts';
+import { isBare, plannedHosts, stateOf, wasRead, type Context } from './context.ts';
 import { keepingVersions } from './versions.ts';
 
-const instead = (context: Context, cluster: Cluster): Context => ({ ...context, cluster, asWritten: context.asWritten ?? context.cluster });
+function instead(context: Context, kept: Partial<Pick<Context, 'cluster' | 'limit'>>): Context {
+  const { cluster, limit, asked = { cluster, limit } } = context;
+  return { ...context, ...kept, asked };
+}
 
 /** A field of the cluster file on which nodes must agree, or on which it depends what they are made of. */
 interface Setting<T> {
@@ -47,7 +50,7 @@ const keeping =
     const isPending = witnesses.some(
       (host) => isControlPlane(host) && wasRead(context, host) && !isBare(context, host) && isPendingOn(host),
     );
-    return isPending ? instead(context, put(cluster, value)) : context;
+    return isPending ? instead(context, { cluster: put(cluster, value) }) : context;
   };
 
 type Flannel = Cluster['network']['flannel'];
@@ -128,15 +131,18 @@ export const keepingWhatRuns = (context: Context): Context => keepingSettings(ke
 /** Whether it has nothing of ours, and no node. */
 export const isToCome = (context: Context, host: Host): boolean => isBare(context, host) && !registeredNodes(context)?.has(host.name);
 
-/** Without the hosts that have not joined yet. Only the API and etcd can tell them from those that were installed anew. */
+/**
+ * A limit without the hosts that have not joined yet; they stay in the cluster, because the others may have been told of them. Only the API and etcd can
+ * tell them from those that were installed anew.
+ */
 function keepingHosts(context: Context): Context {
-  const { cluster } = context;
   const members = knownMembers(context)?.members;
   if (members === undefined || registeredNodes(context) === undefined) return context;
-  const hosts = cluster.hosts.filter(
+  const planned = plannedHosts(context);
+  const there = planned.filter(
     (host) => !isToCome(context, host) || members.some((member) => member.name === host.name || member.peerUrl === peerUrl(host)),
   );
-  return hosts.length === cluster.hosts.length ? context : instead(context, { ...cluster, hosts });
+  return there.length === planned.length ? context : instead(context, { limit: there.map(({ name }) => name) });
 }
 
 /** The same for a verb that adds no host either. */

@@ -36,7 +36,7 @@ export function refuseEndpoint(context: Context): void {
 
 /** By the cluster file, where another port is a load balancer of the user's; or still, by the kubelets that were read. */
 function isEndpoint(context: Context, { name, address, privateAddress }: Host): boolean {
-  const { api, hosts } = context.asWritten ?? context.cluster;
+  const { api, hosts } = (context.asked ?? context).cluster;
   const own = [name, privateAddress, ...(address.startsWith('127.') ? [] : [address])];
   if (api.endpoint !== 'node-local' && own.includes(api.endpoint.host)) return api.endpoint.port === API_PORT;
   return hosts.some((other) => other.name !== name && own.includes(runningOn(context, other.name).endpoint ?? ''));

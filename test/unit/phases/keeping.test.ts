@@ -5,7 +5,7 @@ import type { Host } from '../../../src/config/cluster.ts';
 import { dnsCacheWish } from '../../../src/config/dns-cache.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
-import type { Context } from '../../../src/phases/context/context.ts';
+import { plannedHosts, type Context } from '../../../src/phases/context/context.ts';
 import { keepingSettings, keepingWhatIsThere } from '../../../src/phases/context/keeping.ts';
 import { driftOf } from '../../../src/verbs/drift.ts';
 import { refuseChangesToTheRest } from '../../../src/verbs/guards/changes.ts';
@@ -108,7 +108,7 @@ test('a bare host is yet to come only where the API and etcd answer, and know no
   const kept = (probes: Record<string, string>): string[] => {
     const { states, ...rest } = cluster({ now: '' });
     const told = { ...states['cp-1']!, probes: { ...states['cp-1']!.probes, ...probes } };
-    return keepingWhatIsThere({ ...rest, states: { ...states, 'cp-1': told, 'w-2': emptyState } }).cluster.hosts.map(({ name }) => name);
+    return plannedHosts(keepingWhatIsThere({ ...rest, states: { ...states, 'cp-1': told, 'w-2': emptyState } })).map(({ name }) => name);
   };
   const members = 'member, 1abc, started, cp-1, https://10.0.0.11:2380, x, false';
   const nodes = 'ready cp-1 True\nready w-1 True';
