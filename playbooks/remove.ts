@@ -11,6 +11,7 @@ import { removePackages } from '../src/phases/reset/remove-packages.ts';
 import { stop } from '../src/phases/reset/stop.ts';
 import { unlinkNetwork } from '../src/phases/reset/unlink-network.ts';
 import { refuseChangesToTheRest, refuseMistaken } from '../src/verbs/guards/changes.ts';
+import { lookBeforeGivingBack } from '../src/verbs/guards/giving-back.ts';
 import { refuseNamesOfOthers } from '../src/verbs/guards/impostors.ts';
 import { refuseEndpoint, refuseUnknown, warnOfLastBackup, warnOfLiving } from '../src/verbs/guards/leaving.ts';
 import { warnOfSkipped } from '../src/verbs/guards/left-out.ts';
@@ -32,6 +33,7 @@ export const remove = (removal: Removal): Playbook<Context, OpenCluster> => ({
     refuseLosingQuorum(removal),
     warnOfLiving(removal),
     warnOfLastBackup,
+    lookBeforeGivingBack,
   ],
   phases: [
     drain(removal),

@@ -12,7 +12,7 @@ import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { digestOfWish } from '../engine/plan.ts';
 import { stepId, waiting, type Desired, type ScriptAction } from '../engine/step.ts';
-import { etcdHasData } from '../view/members.ts';
+import { etcdHasData, unfinishedRestore } from '../view/members.ts';
 import { hasSettings, keysOf, linesOf, NODES_PROBE, nodesFrom, NODES_RECORD, registeredNodes, type NodeSettings } from '../view/nodes.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
 import { inBursts } from './steps/in-bursts.ts';
@@ -95,8 +95,11 @@ function hasLostItsSettings(context: Context): (host: Host) => boolean {
 /** Of the kubelet. One that never ran has lost nothing. */
 const hasRun = (context: Context, host: Host): boolean => unitStep(host, kubelet) in stateOf(context, host).recorded;
 
+/** Or had, when the restore began that this run goes on with. */
 const hasNewServersOnly = oncePerContext(
-  (context): boolean => !controlPlanes(context.cluster).some((host) => isLoaded(context, host, `${kubeApiserver.name}.service`)),
+  (context): boolean =>
+    (context.restoring === true && unfinishedRestore(context)?.fresh === true) ||
+    !controlPlanes(context.cluster).some((host) => isLoaded(context, host, `${kubeApiserver.name}.service`)),
 );
 
 /**
@@ -128,7 +131,8 @@ function hasLostItsNode(context: Context): (host: Host) => boolean {
   return (host) => {
     if (!isNode(host)) return false;
     const runs = (unit: string): boolean => stateOf(context, host).units[unit]?.active === 'active';
-    if (registered === undefined) return isRestored && runs('kubelet.service') && runs('flanneld.service');
+    if (isRestored && runs('kubelet.service') && runs('flanneld.service')) return true;
+    if (registered === undefined) return false;
     const node = registered.get(host.name);
     if (!node) return runs('kubelet.service') || hasRun(context, host);
     if (leasesInEtcd(context.cluster)) return false;
@@ -143,7 +147,7 @@ const bridgeOf = ({ facts }: Context, { name }: Host): string | undefined =>
   facts[name]?.interfaces.find((link) => link.name === BRIDGE)?.addresses.find(({ address }) => isIPv4(address))?.address;
 
 /** Starts a node's kubelet, flanneld and kube-proxy anew. */
-export const REGISTER = scriptOf('phases/register-node');
+export const REGISTER = scriptOf('phases/pod-cgroups') + scriptOf('phases/register-node');
 
 function registerAgain(host: Host): Desired {
   return {

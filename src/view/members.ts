@@ -18,8 +18,11 @@ export interface Member {
   learner: boolean;
 }
 
-/** Which restore from a backup a member has its data from; a second line, `end`, when that restore came to its end. */
+/** Which restore from a backup a member has its data from; then a line `fresh` where no host had an API server, and `end` when that restore is over. */
 export const RESTORED_FROM = `${DATA}/restored-from`;
+
+/** Shell text for a member. */
+export const END_RESTORE = `echo end >>${RESTORED_FROM} && sync -d ${RESTORED_FROM}`;
 
 /** Where a restore puts the snapshot that it sends to a member. */
 export const SENT = `${DATA}/restore.db`;
@@ -31,7 +34,7 @@ elif [ -e ${BIN}/etcdctl ] && systemctl is-active --quiet etcd.service; then s_l
 
 /**
  * Prints `data` on a host that has etcd's data, `gone` where there were some, `size BYTES` of them, and on a control plane or a member all members, when etcd answers;
- * `restored NAME` and `restored end` of a restore from a backup, `kept NAME` for data that a restore has put aside, `begun BYTES` for
+ * `restored LINE` for each of RESTORED_FROM, `kept NAME` for data that a restore has put aside, `begun BYTES` for
  * what one that was stopped had sent or made, `deleted FILE` for what is missing of the data, and `NOSPACE` where etcd takes no more writes for want of space.
  */
 export const MEMBERS_PROBE = {
@@ -91,10 +94,28 @@ export const begunSize = (observed: Pick<Observed, 'states'>, host: Host): numbe
 /** Seconds more that etcd gets to receive or load a database of so many bytes: 10 MiB in each, counted in whole GiB so that a plan stays the same while it grows. */
 export const secondsForData = (bytes: number): number => 100 * Math.floor(bytes / 2 ** 30);
 
-/** The restore from a backup that a host has its data from, and whether that came to its end. */
-export function restoredFrom(observed: Pick<Observed, 'states'>, host: Host): { name: string; ended: boolean } | undefined {
+/** A restore from a backup. */
+export interface Restore {
+  name: string;
+  /** No host had an API server when it began. */
+  fresh: boolean;
+  ended: boolean;
+}
+
+/** The one that a host has its data from. */
+export function restoredFrom(observed: Pick<Observed, 'states'>, host: Host): Restore | undefined {
   const [name, ...more] = linesFrom(observed, host).flatMap((line) => /^restored ([\w-]{1,100})$/.exec(line)?.[1] ?? []);
-  return name === undefined ? undefined : { name, ended: more.includes('end') };
+  return name === undefined ? undefined : { name, fresh: more.includes('fresh'), ended: more.includes('end') };
+}
+
+/**
+ * The one from which all members have their data, and of whose end none knows. Where a member lacks them, the others may have gone on with them, and with
+ * other members: no data that are made of the snapshot now would fit.
+ */
+export function unfinishedRestore(observed: Observed): Restore | undefined {
+  const all = etcdMembers(observed.cluster).map((host) => (hasDatabase(observed, host) ? restoredFrom(observed, host) : undefined));
+  const [first] = all;
+  return all.every((one) => one?.ended === false && one.name === first?.name) ? first : undefined;
 }
 
 /** What restores have put aside on a host, by its names there. */

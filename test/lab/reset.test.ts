@@ -20,9 +20,10 @@ sysctl -qw kernel.panic=3 net.ipv4.ip_forward=0 net.ipv4.conf.all.accept_redirec
 /** Waits until dpkg is between unpacking and the end. */
 const UNPACKED = `until dpkg-query -W -f '\${Package} \${db:Status-Status}\\n' | grep -qe unpacked -e 'haproxy installed'; do :; done`;
 
-/** Disks of their own as mkfs leaves them, a file that the kubelet is to find, a group with the name of ours, and a directory that hands down its setgid bit. */
+/** Disks of their own as mkfs leaves them, a file that the kubelet is to find and one beside our programs, a group with the name of ours, and a directory that hands down its setgid bit. */
 const PREPARED = `for d in /var/lib/etcd /var/lib/containerd /var/lib/slipway /opt/slipway; do mkdir -p $d/lost+found && mount --bind $d $d || exit; done
 mkdir -p /var/lib/kubelet/seccomp && echo '{}' >/var/lib/kubelet/seccomp/mine.json
+echo mine >/opt/slipway/cluster.yaml
 groupadd --system etcd && chmod g+s /etc`;
 
 /** Outside what a fingerprint looks at. */
@@ -52,6 +53,17 @@ ${END_DEAD}`;
 const VIRTUAL_ADDRESS = `ip address add 192.0.2.99/32 dev lo
 setsid sh -c 'trap "ip address delete 192.0.2.99/32 dev lo; exit" TERM; while :; do sleep 1; done' >/dev/null 2>&1 </dev/null &
 echo $! >"$(find /sys/fs/cgroup -depth -type d -path '*kubepods*/*pod*' | head -n 1)/cgroup.procs"`;
+
+/** A container of somebody else in our containerd, as of a Docker that came later. */
+const GUEST = `set -e; PATH=$PATH:/opt/slipway/bin
+image=$(ctr -n k8s.io images ls -q | grep '/pause:')
+ctr -n k8s.io images export - $image | ctr -n moby images import - && ctr -n moby run --detach --null-io $image guest`;
+
+/** A pod of a cluster in a container, as kind makes them: starts it, and tells whether it still runs. */
+const NESTED = '/sys/fs/cgroup/$(test -e /sys/fs/cgroup/cgroup.controllers || echo pids)/docker-1/kubepods';
+const START_NESTED = `mkdir -p ${NESTED}; setsid sleep infinity >/dev/null 2>&1 </dev/null & echo $! >${NESTED}/cgroup.procs`;
+const END_NESTED = `kill $(cat ${NESTED}/cgroup.procs) && echo ran || exit
+until rmdir ${NESTED} $(dirname ${NESTED}) 2>/dev/null; do sleep 0.1; done`;
 
 const DROP_IN = '/etc/systemd/system/docker.service.d/override.conf';
 
@@ -102,6 +114,11 @@ describe('reset', () => {
     expect(unconfirmed.stderr).toContain(`--confirm ${lab.name}`);
     const misnamed = await lab.slipway('reset', '--confirm', 'another');
     expect(misnamed.exitCode).toBe(3);
+    await lab.on('w-1', GUEST);
+    const shared = await lab.slipway('reset', '--confirm', lab.name);
+    expect([shared.exitCode, shared.stderr]).toEqual([5, expect.stringContaining('(ctr namespaces: moby) [RUNTIME_SHARED]')]);
+    await lab.on('w-1', '/opt/slipway/bin/ctr -n moby tasks delete --force guest && find /sys/fs/cgroup -maxdepth 2 -name moby -delete');
+    await lab.on('cp-1', START_NESTED);
     await lab.on('w-1', MOUNTS);
     await lab.on('w-1', VIRTUAL_ADDRESS);
     await lab.on('w-1', `echo '[Service]' >${DROP_IN}`);
@@ -113,6 +130,8 @@ describe('reset', () => {
     const { stderr } = await lab.ok('reset', '--confirm', lab.name);
     await writeFile(file, text);
     expect(stderr).toContain('the hosts are as they were found');
+    expect(await lab.on('cp-1', END_NESTED)).toBe('ran');
+    expect(await lab.on('cp-1', 'ls -A /opt/slipway')).toBe('cluster.yaml\nlost+found');
     await lab.on('w-1', `rm ${DROP_IN} && rmdir ${dirname(DROP_IN)}`);
     expect(await lab.on('w-1', UNDO_DEPENDENT)).toBe('mine installed\nhaproxy installed');
     expect((await lab.on('w-1', UNMOUNT)).split('\n')).toEqual([

@@ -1,5 +1,6 @@
 import { contains, dnsAddressIn, isIPv4, isIPv6, rangeOf } from '../addresses.ts';
 import type { Problem } from '../problem.ts';
+import { LOCAL_BACKUPS } from '../schema.ts';
 import { withoutComments } from '../syntax.ts';
 import type { Rule } from './rule.ts';
 
@@ -109,6 +110,25 @@ function isOpen(mirror: string): boolean {
   const address = hostname.replace(/^\[|\]$/g, '');
   return protocol === 'http:' && address !== 'localhost' && !((isIPv4(address) || isIPv6(address)) && rangeOf(address) === 'loopback');
 }
+
+/** What a host loses when it is given back, which is the usual step before a restore. */
+const GIVEN_BACK = /^\/(opt\/slipway|etc\/(slipway|kubernetes|etcd)|var\/lib\/(slipway|etcd|kubelet|(slipway-)?containerd))(\/|$)/;
+
+const backupsOutlast: Rule = {
+  needs: ['backup'],
+  check: ({ backup }) =>
+    (backup?.to ?? []).flatMap((place, i): Problem[] =>
+      typeof place === 'string' && GIVEN_BACK.test(place)
+        ? [
+            {
+              path: ['spec', 'backup', 'to', i],
+              message: `${place} lies in a directory that slipway reset and slipway remove delete`,
+              hint: `Name another one, such as ${LOCAL_BACKUPS}, and move the backups there.`,
+            },
+          ]
+        : [],
+    ),
+};
 
 const mirrorsEncrypted: Rule = {
   needs: ['artifacts'],
@@ -226,4 +246,5 @@ export const serviceRules: readonly Rule[] = [
   corefileHasDomain,
   stubDomainsApart,
   forwardsElsewhere,
+  backupsOutlast,
 ];

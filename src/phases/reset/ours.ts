@@ -7,7 +7,7 @@ import { resetStep } from '../steps/step-ids.ts';
 import { OURS_PROBE } from './scripts.ts';
 
 /** The lines that the probe printed of one kind. */
-export function ours(context: Context, host: Host, kind: 'path' | 'package'): string[] {
+export function ours(context: Context, host: Host, kind: 'path' | 'package' | 'namespace'): string[] {
   return (stateOf(context, host).probes[OURS_PROBE.name] ?? '')
     .split('\n')
     .flatMap((line) => (line.startsWith(`${kind} `) ? [line.slice(kind.length + 1)] : []));

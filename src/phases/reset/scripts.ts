@@ -1,10 +1,14 @@
+import { basename, dirname } from 'node:path';
+import { packagesName } from '../../artifacts/package-names.ts';
 import type { Shell } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import type { Leaves } from '../../components/component.ts';
+import { CNI_PLUGINS, containerdPlace, tasksIn } from '../../components/containerd.ts';
 import { CNI_CONFIG, LEASES } from '../../components/flanneld.ts';
 import { components } from '../../components/index.ts';
 import { BIN } from '../../components/topology.ts';
-import { OPT, VAR } from '../../engine/state.ts';
+import { ARTEFACT_NAMES } from '../../config/artefact-names.ts';
+import { GIVING, INCOMING, OPT, VAR } from '../../engine/state.ts';
 
 /**
  * What gives a host back, as shell text that works from the host's own record under /var/lib/slipway (`owned`: every path that we wrote or that
@@ -16,11 +20,31 @@ function left(kind: keyof Leaves, between = ' '): Shell {
   return [...new Set(components.flatMap(({ leaves }) => leaves?.[kind] ?? []))].join(between);
 }
 
-/** Whether anything of ours is there, and the packages that were installed. A file system that is mounted for our programs is not ours. */
+/** Defines a function that tells whether its argument matches one of these patterns. */
+const matches = (name: Shell, patterns: Shell): Shell => `${name}() { case $1 in ${patterns}) ;; *) return 1 ;; esac; }`;
+
+/** What we put beside our links: artefacts, also images and packages that the catalogue does not name, what apt has fetched, and what is on its way. */
+const delivered: Shell = [
+  ...ARTEFACT_NAMES,
+  'image-*',
+  packagesName('*'),
+  'apt',
+  '.*.slipway-new',
+  ...[CNI_PLUGINS, INCOMING, GIVING].map((path) => basename(path)),
+].join(' | ');
+const IS_DELIVERED = matches('s_is_delivered', delivered);
+
+const TASKS: Shell = dirname(tasksIn(containerdPlace({ containerdBeside: false }).state));
+
+/** Whether anything of ours is there, the packages that were installed, and the namespaces in which containerd runs something at its usual place. */
 export const OURS_PROBE = {
   name: 'ours',
   script: `[ ! -e ${VAR}/owned ] || echo path ${VAR}/owned
-find -H ${OPT} -mindepth 1 ! -name lost+found -printf 'path %H\\n' -quit 2>/dev/null
+${IS_DELIVERED}
+for s_p in ${OPT}/* ${OPT}/.[!.]*; do ! s_is_delivered "\${s_p##*/}" || { echo path ${OPT}; break; }; done
+for s_p in ${TASKS}/*; do
+  for s_t in "$s_p"/*; do [ ! -e "$s_t" ] || echo "namespace \${s_p##*/}"; break; done
+done
 sed 's/^/package /' ${VAR}/before/packages 2>/dev/null`,
 };
 
@@ -32,14 +56,11 @@ for s_u in "$(echo "$s_units" | grep -vx etcd.service)" "$(echo "$s_units" | gre
   [ -z "$s_u" ] || systemctl stop $s_u 2>/dev/null || :
 done`;
 
-/** Defines a function that tells whether its argument matches one of these patterns. */
-const matches = (name: Shell, patterns: Shell): Shell => `${name}() { case $1 in ${patterns}) ;; *) return 1 ;; esac; }`;
-
 const REMOVE = scriptOf('phases/reset/remove');
 
 /** Containers outlive their runtime. */
 export const endContainers = `${matches('s_is_mount', left('mounts', ' | '))}
-${REMOVE}${scriptOf('phases/reset/end-containers', { OPT })}`;
+${REMOVE}${scriptOf('phases/pod-cgroups')}${scriptOf('phases/reset/end-containers', { OPT })}`;
 
 const RESTORE_SYSCTLS = scriptOf('phases/reset/restore-sysctls', { VAR });
 
@@ -57,6 +78,7 @@ const open: Shell = components.flatMap(({ openPaths = [] }) => openPaths.flatMap
 /** Every path as it was. */
 export const restoreFiles = `${matches('s_is_open', open)}
 ${matches('s_is_data', left('data', ' | '))}
+${IS_DELIVERED}
 ${REMOVE}${scriptOf('phases/reset/restore-files', { VAR, OPT })}`;
 
 /** Users, kernel parameters and modules, and units of others. */

@@ -20,7 +20,7 @@ kubelet kubeadm firewall-cmd ufw setenforce'
 f_units='etcd kube-apiserver kube-controller-manager kube-scheduler containerd kubelet kube-proxy flanneld'
 # What an installation of each kind leaves behind, as paths that only it makes. Our own (slipway) tell a host of ours from one that is somebody else's;
 # those of kubernetes are ours too, once we have been there. Our two directories tell nothing by being there: they may be mount points.
-f_traces='slipway /var/lib/slipway/owned /opt/slipway/bin
+f_traces='slipway /var/lib/slipway/owned /opt/slipway/bin/kubelet /opt/slipway/bin/etcd
 kubeadm /etc/kubernetes/manifests/kube-apiserver.yaml /etc/kubernetes/manifests/etcd.yaml /var/lib/kubelet/kubeadm-flags.env
 kubernetes /etc/kubernetes/admin.conf /etc/kubernetes/kubelet.conf /etc/kubernetes/pki /var/lib/etcd/member /var/lib/kubelet/pki
 k3s /etc/rancher/k3s /var/lib/rancher/k3s /usr/local/bin/k3s

@@ -1,6 +1,6 @@
 # Starts a node's kubelet, flanneld and kube-proxy anew, by which it registers. The node may get another pod network than it had; pods and the bridge are still in the old
 # one then, also when they have started since, at a boot for instance. Pods of a node that was deleted are deleted with it, so that nothing is ended here which
-# would have stayed.
+# would have stayed. Stands behind pod-cgroups.sh.
 
 # Stopped first: what is only about to be restarted counts as active still.
 systemctl stop flanneld.service
@@ -18,7 +18,7 @@ s_bridge=$(ip -4 -o address show dev cni0 2>/dev/null | awk '{ print $4 }')
 ! grep -qxF "FLANNEL_SUBNET=$s_bridge" /run/flannel/subnet.env || exit 0
 systemctl stop kubelet.service
 s_n=0
-while s_pids=$(find /sys/fs/cgroup -path '*kubepods*' -name cgroup.procs -exec cat {} + 2>/dev/null | sort -u) && [ -n "$s_pids" ]; do
+while s_pids=$(s_in_pods | sort -u) && [ -n "$s_pids" ]; do
   s_n=$((s_n + 1)); [ $s_n -lt 300 ] || { echo "processes of pods do not end: $s_pids"; exit 1; }
   kill -9 $s_pids 2>/dev/null || :
   sleep 0.1

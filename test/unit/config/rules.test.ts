@@ -412,6 +412,15 @@ const PROBLEMS: [string, string, string[]][] = [
     ],
   ],
   [
+    'backups where a reset would delete them',
+    spec(
+      'backup: { to: [/var/lib/slipway/backups, /var/lib/slipway-backups], recipients: [age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj] }',
+    ),
+    [
+      '4:18 spec.backup.to[0]: /var/lib/slipway/backups lies in a directory that slipway reset and slipway remove delete | Name another one, such as /var/backups/slipway, and move the backups there.',
+    ],
+  ],
+  [
     'a registry given twice',
     spec(
       'runtime: { registryMirrors: [{ registry: docker.io, endpoints: ["https://a"] }, { registry: docker.io, endpoints: ["https://b"] }] }',

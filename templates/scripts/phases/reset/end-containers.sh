@@ -1,7 +1,6 @@
 # Ends what is left of pods: containers outlive their runtime, with their processes, mounts, network namespaces and cgroups. `s_is_mount` tells whether a path is
-# where one of ours may be mounted, and is defined ahead of it, as is remove.sh. OPT is where our programs are.
+# where one of ours may be mounted, and is defined ahead of it, as are remove.sh and pod-cgroups.sh. OPT is where our programs are.
 
-s_in_pods() { find /sys/fs/cgroup -path '*kubepods*' -name cgroup.procs -exec cat {} + 2>/dev/null; }
 s_left() {
   find /proc -maxdepth 2 -name exe -lname "$OPT/*" -printf '%h\n' 2>/dev/null | sed 's|^/proc/||'
   s_in_pods
@@ -41,4 +40,4 @@ for s_s in /run/containerd/s/*; do grep -qsF "$s_s" /proc/net/unix || rm -f "$s_
 rmdir /run/netns 2>/dev/null || :
 # Where systemd makes the groups of pods, it keeps its slices without them.
 systemctl stop kubepods.slice 2>/dev/null || :
-find /sys/fs/cgroup -depth -type d -path '*kubepods*' -exec rmdir {} + 2>/dev/null || :
+s_pod_cgroups -depth -type d -exec rmdir {} +

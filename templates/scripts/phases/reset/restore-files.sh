@@ -1,8 +1,8 @@
 # Makes every path that we wrote as it was: contents, mode and owner, or gone. What others have mounted below is left alone. VAR has the record: `owned` are
 # all of them, and `before` has what was there. OPT is where our programs are.
 #
-# Stands behind remove.sh. `s_is_open` tells whether files of others stay in a directory, and `s_is_data` whether all that is new in it is of our daemons; both are
-# defined ahead of it.
+# Stands behind remove.sh. `s_is_open` tells whether files of others stay in a directory, `s_is_data` whether all that is new in it is of our daemons, and
+# `s_is_delivered` whether a name in OPT is ours; all are defined ahead of it.
 
 s_before=$VAR/before
 s_spared=$s_before/entries
@@ -14,7 +14,7 @@ s_listed() { grep -qsxF -e "$2" "$s_before/$1"; }
 s_owned_paths() { head -n "$(wc -l <"$VAR/owned")" "$VAR/owned"; }
 
 s_owned_paths 2>/dev/null | sort -ru | while read -r s_p; do
-  case $s_p in "$VAR" | "$VAR"/* | "$OPT"/*) continue ;; /*/*) ;; *) continue ;; esac
+  case $s_p in "$OPT"/bin/*) ;; "$VAR" | "$VAR"/* | "$OPT"/*) continue ;; /*/*) ;; *) continue ;; esac
   # Half a file, where the power went while it was written.
   rm -f "${s_p%/*}/.${s_p##*/}.slipway-new"
   if [ -e "$s_before/files$s_p" ] || [ -L "$s_before/files$s_p" ]; then
@@ -32,4 +32,8 @@ s_owned_paths 2>/dev/null | sort -ru | while read -r s_p; do
 done
 # Directories of others that we were the first to need: others may have come since.
 for s_p in $(cat "$s_before/made" 2>/dev/null); do rmdir "$s_p" 2>/dev/null || :; done
-s_remove "$OPT"
+# Somebody may keep a checkout there, or the cluster file with its state directory.
+for s_p in "$OPT"/* "$OPT"/.[!.]*; do ! s_is_delivered "${s_p##*/}" || s_remove "$s_p"; done
+find "$OPT/bin" -maxdepth 1 \( -lname '../*' -o -name '.*.slipway-new' \) -delete 2>/dev/null || :
+rmdir "$OPT/bin" "$OPT" 2>/dev/null || :
+[ ! -L "$OPT" ] || rm -f "$OPT"

@@ -1,0 +1,40 @@
+import { SlipwayError } from '../../base/errors.ts';
+import { list } from '../../base/words.ts';
+import { movedDirectories } from '../../checks/preflight/directories.ts';
+import { isNode } from '../../components/topology.ts';
+import { plannedHosts, type Context } from '../../phases/context/context.ts';
+import { ours } from '../../phases/reset/ours.ts';
+import type { OpenCluster } from '../open/cluster.ts';
+
+/**
+ * Tells what would go with a host's installation and is not of the cluster, and what is of the cluster and would stay.
+ *
+ * @throws SlipwayError RUNTIME_SHARED (refused).
+ */
+export function lookBeforeGivingBack(context: Context, { emit }: Pick<OpenCluster, 'emit'>): void {
+  for (const host of plannedHosts(context)) {
+    const facts = context.facts[host.name];
+    if (facts === undefined || ours(context, host, 'path').length === 0) continue;
+    const warn = (message: string, hint: string): void => emit({ code: 'warning', host: host.name, message, hint });
+    for (const { path, to } of movedDirectories(host, facts))
+      warn(
+        `${path} leads to ${to} by a link, and only the link goes: data and keys stay there, and volumes of pods stay mounted`,
+        'reboot the host before you delete anything there',
+      );
+    // Whoever came later has found ours at the usual place.
+    if (!isNode(host) || facts.containerdBeside) continue;
+    const guests = ours(context, host, 'namespace').filter((name) => name !== 'k8s.io' && /^[\w.-]{1,76}$/.test(name));
+    if (guests.length > 0)
+      throw new SlipwayError(`containers that are no pods run in the cluster's containerd (ctr namespaces: ${list(guests.slice(0, 5))})`, {
+        code: 'RUNTIME_SHARED',
+        category: 'refused',
+        where: { host: host.name },
+        hint: 'save what they have, and stop them: their images and layers are deleted with it. Those of docker are in moby',
+      });
+    if (facts.firewall.docker)
+      warn(
+        "docker has come after the cluster and uses its containerd: what it keeps there is deleted, from Docker 29 on its images and its containers' layers",
+        'save what you need first; afterwards: systemctl enable --now containerd, and systemctl restart docker',
+      );
+  }
+}
