@@ -18,6 +18,7 @@ import { nodes } from '../src/phases/nodes.ts';
 import { prepareHost } from '../src/phases/prepare-host.ts';
 import { ready } from '../src/phases/ready.ts';
 import { removedHosts } from '../src/phases/removed-hosts.ts';
+import { endRestore } from '../src/phases/restore-backup.ts';
 import { reviveNodes, reviveServers } from '../src/phases/revive.ts';
 import { runtime } from '../src/phases/runtime.ts';
 import { saveEtcd } from '../src/phases/upgrade/save-etcd.ts';
@@ -49,6 +50,7 @@ export const apply: Playbook<Context, OpenCluster> = {
     fetchArtifacts,
     prepareHost,
     deliverArtifacts,
+    endRestore,
     saveEtcd,
     admission,
     etcd,

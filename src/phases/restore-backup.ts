@@ -1,18 +1,30 @@
 import { SlipwayError } from '../base/errors.ts';
-import { quote, sh, type Shell } from '../base/quote.ts';
+import { sh, type Shell } from '../base/quote.ts';
 import { size } from '../base/words.ts';
 import { API_ENDPOINT_UNIT } from '../components/api-endpoint.ts';
 import { backup, STATE_COPIES } from '../components/backup.ts';
 import { DATA, etcd, LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { components } from '../components/index.ts';
 import { node } from '../components/node.ts';
-import { controlPlanes, etcdMembers, isNode } from '../components/topology.ts';
+import { controlPlanes, etcdMembers, isEtcdMember, isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Emit } from '../engine/events.ts';
 import type { Phase } from '../engine/phase.ts';
 import { OPERATOR, stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
-import { begunSize, keptData, peerUrl, RESTORED_FROM, restoredFrom, secondsForData, SENT } from '../view/members.ts';
-import { stateOf, type Context } from './context/context.ts';
+import {
+  begunSize,
+  END_RESTORE,
+  hasData,
+  keptData,
+  peerUrl,
+  RESTORED_FROM,
+  restoredFrom,
+  secondsForData,
+  SENT,
+  unfinishedRestore,
+  type Restore,
+} from '../view/members.ts';
+import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { FORGET_IDENTITY } from './foreign/units.ts';
 import { REGISTER, restartAfterRestore } from './nodes.ts';
 import { LOG_BYTES, restoredData, revisionAt, START_API } from './restore.ts';
@@ -49,9 +61,13 @@ export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
   plan(context) {
     const { cluster } = context;
     const members = etcdMembers(cluster);
-    const name = restoreName(context, snapshot);
-    const lacking = lackingMembers(context, name);
-    const servers = controlPlanes(cluster).filter((host) => isLoaded(context, host, 'kube-apiserver.service'));
+    // The token of the new etcd: members that had no part in this restore are never taken for its own.
+    const name = prefixOf(snapshot) + snapshot.run;
+    const lacking = lackingMembers(context, snapshot);
+    // Those that the apply of an earlier run has begun to make are left to apply again: no node may know them yet.
+    const servers = begunWith(context, snapshot)?.fresh
+      ? []
+      : controlPlanes(cluster).filter((host) => isLoaded(context, host, 'kube-apiserver.service'));
     const step = (host: Host, slug: string): StepId => stepId(host.name, 'restore', slug);
     const script = (host: Host, slug: string, { summary, text, needs }: Work): Desired => ({
       ...{ id: step(host, slug), host: host.name, summary, needs },
@@ -78,7 +94,7 @@ export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
           script(host, 'data', {
             summary: 'make its data from the snapshot, beside those that it has',
             text: `${restoredData(context, host)}
-s_prepare ${sh`${revisionIn(name)} ${SENT} --initial-cluster ${initial} --initial-cluster-token ${name}`}
+s_prepare ${sh`${revisionAt(snapshot.at)} ${SENT} --initial-cluster ${initial} --initial-cluster-token ${name}`}
 rm -f ${SENT}`,
             needs: [send],
           }),
@@ -98,7 +114,7 @@ rm -f ${SENT}`,
 systemctl stop etcd.service 2>/dev/null || :
 ${forgetCopies}
 s_replace
-echo ${quote(name)} >${RESTORED_FROM}
+printf '%s\\n' ${sh`${[name, ...(servers.length === 0 ? ['fresh'] : [])]}`} >${RESTORED_FROM}
 sync ${RESTORED_FROM}`,
           needs: [...prepared, ...stopped],
         }),
@@ -141,7 +157,8 @@ sync ${RESTORED_FROM}`,
         .map((host) =>
           script(host, 'node', {
             summary: 'start its kubelet, flanneld and kube-proxy anew',
-            text: startEndpoint(context, host) + REGISTER,
+            // The apply that follows lets in a node that the data have as removed, and tells one of servers that it does not know.
+            text: `${startEndpoint(context, host)}(\n${REGISTER}) || systemctl try-restart --no-block kube-proxy.service`,
             needs: servers.map((server) => step(server, 'api')),
           }),
         ),
@@ -172,25 +189,17 @@ const startEndpoint = (context: Context, host: Host): Shell =>
 /** From here on it is the state directory of who restores that counts, be it an older one. */
 const forgetCopies = sh`rm -rf ${STATE_COPIES}`;
 
-const prefixOf = ({ sha256 }: SnapshotToRestore): string => `restore-${sha256.slice(0, 16)}-`;
+const prefixOf = ({ sha256 }: Pick<SnapshotToRestore, 'sha256'>): string => `restore-${sha256.slice(0, 16)}-`;
 
-/** The restore from the same snapshot that an earlier run has begun. It is over as soon as one member knows of its end: the others were about to be told. */
-function begunWith(context: Context, snapshot: SnapshotToRestore): string | undefined {
-  const known = etcdMembers(context.cluster).flatMap((host) => restoredFrom(context, host) ?? []);
-  const names = known.map(({ name }) => name).filter((name) => name.startsWith(prefixOf(snapshot)));
-  return names.find((name) => !known.some((one) => one.name === name && one.ended));
+/** The restore from the same snapshot that an earlier run has left unfinished. */
+export function begunWith(context: Context, snapshot: Pick<SnapshotToRestore, 'sha256'>): Restore | undefined {
+  const begun = unfinishedRestore(context);
+  return begun?.name.startsWith(prefixOf(snapshot)) ? begun : undefined;
 }
 
-/** The token of the new etcd: members that had no part in this restore are never taken for its own. */
-const restoreName = (context: Context, snapshot: SnapshotToRestore): string =>
-  begunWith(context, snapshot) ?? `${prefixOf(snapshot)}${snapshot.run}-at-${revisionAt(snapshot.at)}`;
-
-/** All members must go on from the same revision, also those that get their data in a later run. 0: an earlier Slipway has begun, with a bump that is the same for all. */
-const revisionIn = (name: string): string => /-at-(\d+)$/.exec(name)?.[1] ?? '0';
-
-/** Those that do not have their data from the restore of this name. */
-const lackingMembers = (context: Context, name: string): Host[] =>
-  etcdMembers(context.cluster).filter((host) => restoredFrom(context, host)?.name !== name);
+/** Those that get the data of the snapshot: all or none. */
+const lackingMembers = (context: Context, snapshot: SnapshotToRestore): readonly Host[] =>
+  begunWith(context, snapshot) ? [] : etcdMembers(context.cluster);
 
 /** What an earlier run with the same backup did is not done again. */
 export const warnOfBegun =
@@ -200,13 +209,13 @@ export const warnOfBegun =
     emit({
       code: 'warning',
       message: 'a restore from this backup was begun and did not come to its end: this goes on with it, and keeps what etcd was told since',
-      hint: 'to begin anew, end it first: slipway restore --discard',
+      hint: 'to begin anew, end it first: slipway apply does, and slipway restore --discard, which also deletes the data of before',
     });
   };
 
 /** Throws RESTORE_NO_SPACE (refused) before anything is sent: the snapshot, the data made of it, and a new log lie beside the data for a while. */
 export function refuseWithoutRoom(context: Context, snapshot: SnapshotToRestore): void {
-  for (const host of lackingMembers(context, restoreName(context, snapshot))) {
+  for (const host of lackingMembers(context, snapshot)) {
     const { name } = host;
     const needed = 2 * snapshot.size + LOG_BYTES - begunSize(context, host);
     const free = context.facts[name]?.disks.find(({ path }) => path === DATA)?.free;
@@ -219,6 +228,27 @@ export function refuseWithoutRoom(context: Context, snapshot: SnapshotToRestore)
     });
   }
 }
+
+/** Who goes on with the cluster is done with the restore, and means another one when he names the same backup again. */
+export const endRestore: Phase<Context> = {
+  id: 'end-restore',
+  title: 'End a restore',
+  summary: 'Notes that a restore is over that did not come to its end by itself.',
+  plan(context) {
+    const planned = plannedHosts(context).filter(isEtcdMember);
+    // One that joins has nothing to note: the others do.
+    const members = planned.every((host) => hasData(context, host)) ? planned : etcdMembers(context.cluster);
+    return (context.restoring ? [] : members)
+      .filter((host) => restoredFrom(context, host)?.ended === false)
+      .map(({ name }) => ({
+        id: stepId(name, 'restore', 'end'),
+        host: name,
+        summary: 'note that the restore is over',
+        action: { kind: 'script', script: END_RESTORE },
+        drift: false,
+      }));
+  },
+};
 
 /** Deletes what restores have put aside, and ends one that was begun. */
 export const discardKept: Phase<Context> = {

@@ -10,7 +10,7 @@ import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { etcdSpace } from './etcd-space.ts';
 import { isLoaded } from './rollout/turn.ts';
 import { untilDone } from './steps/manifests.ts';
-import { dataSize, secondsForData, hasData, hasDatabase, knownMembers, peerUrl } from '../view/members.ts';
+import { dataSize, secondsForData, hasData, hasDatabase, knownMembers, peerUrl, RESTORED_FROM } from '../view/members.ts';
 
 /** The host whose etcd is left is the one of the limit. */
 export interface RestoreFrom {
@@ -85,6 +85,7 @@ export const revisionAt = (ms: number): number => 10 * ms;
 export function restoredData(context: Context, host: Host): Shell {
   return context.render('etcd/restored-data.sh.hbs', {
     data: DATA,
+    restoredFrom: RESTORED_FROM,
     etcdutl: `${BIN}/etcdutl`,
     name: quote(host.name),
     peerUrl: quote(peerUrl(host)),

@@ -19,7 +19,7 @@ import type { RestoreFrom } from '../phases/restore.ts';
 import { accepted, ENCRYPTED_BY, encryptionKeyName } from '../pki/rotation.ts';
 import { bringBackState } from '../pki/state-files.ts';
 import { stateDirectory } from '../pki/state.ts';
-import { knownMembers, RESTORED_FROM } from '../view/members.ts';
+import { END_RESTORE, knownMembers } from '../view/members.ts';
 import { snapshotOf, versionsRunning } from '../view/upgrades.ts';
 import { apply } from './apply.ts';
 import { FIXED_CHECK, refuseOtherFields } from './fixed-in-backup.ts';
@@ -195,8 +195,7 @@ export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: 
   if (finish.kind === 'declined') return finish;
   // Somebody has agreed to all of it.
   const applied = await apply(open, { confirm: async () => true, restoring: true });
-  for (const { name } of etcdMembers(open.cluster))
-    await (await open.runner(name)).run(`echo end >>${RESTORED_FROM} && sync -d ${RESTORED_FROM}`);
+  for (const { name } of etcdMembers(open.cluster)) await (await open.runner(name)).run(END_RESTORE);
   return together(finish, applied);
 
   async function send({ host, path }: SendParameters, { progress, signal }: Parameters<LocalHandler>[1]): Promise<void> {

@@ -5,6 +5,7 @@ import { keptImage } from '../../src/artifacts/catalogue.ts';
 import { KUBECTL } from '../../src/components/topology.ts';
 import { powerOff } from '../../src/lab/index.ts';
 import { installClient, startClients } from '../helpers/api-client.ts';
+import { killedAt, whenDone } from '../helpers/apply.ts';
 import { replaceHost } from '../helpers/fresh-host.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { refused } from '../helpers/refused.ts';
@@ -96,13 +97,16 @@ describe('a cluster that has lost all its control planes with their disks', () =
     expect(await readFile(clusterFile, 'utf8')).toBe(text);
   });
 
-  test('goes on with a single control plane, which has another address', async () => {
+  test('goes on with a single control plane, which has another address, also after an interruption', async () => {
     await lab.ok('state', 'encrypt');
     await restored('cp-4', async () => {
       for (const host of SERVERS) await powerOff({ name: lab.name, host });
       await lab.on('cp-4', 'hostname cp-1 && echo cp-1 >/etc/hostname');
       const address = (await lab.on('cp-4', 'hostname -I')).split(' ')[0]!;
       await writeFile(clusterFile, text.replace(/^.*name: cp-[23],.*\n/gm, '').replace(/(name: cp-1, +address: )[\d.]+/, `$1${address}`));
+      // No worker knows the new address yet.
+      const restore = ['restore', 'all.backup', '--confirm', lab.name];
+      expect(await killedAt(lab, restore, whenDone('cp-1/kube-apiserver/unit'))).toBe('SIGKILL');
     });
     // As docs/backup.md has it, "Hosts that are gone".
     for (const [line, name] of text.matchAll(/^.*name: (cp-[23]),.*\n/gm)) {

@@ -4,6 +4,7 @@ import { SlipwayError } from '../../base/errors.ts';
 import { DATA } from '../../components/etcd.ts';
 import { isEtcdMember } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
+import { begunWith } from '../../phases/restore-backup.ts';
 import { readNodeNames } from '../../verbs/node-names.ts';
 import {
   bringBackFiles,
@@ -74,7 +75,12 @@ async function fromBackup(backup: Backup, call: Call): Promise<number> {
 async function fromSnapshot(session: CommandSession, { snapshot, call }: { snapshot: Snapshot; call: Call }): Promise<number> {
   const { name } = session.cluster;
   refuseWrongName(name, call.name);
-  const confirm = confirming(session, call, `Everything that ${name} was told since ${snapshot.taken} will be gone.`);
+  const confirm: Confirm = (proposal) => {
+    const warning = begunWith(proposal.context, snapshot)
+      ? `${name} has the data of this backup already, and keeps what it was told since it got them.`
+      : `Everything that ${name} was told since ${snapshot.taken} will be gone.`;
+    return confirming(session, call, warning)(proposal);
+  };
   const finish = await restoreSnapshot(session, { snapshot, confirm });
   return ending(session, { finish, options: call.options, io: call.io }, (took) => done(took, asItWas(session.cluster, snapshot)));
 }

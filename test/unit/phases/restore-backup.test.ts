@@ -6,7 +6,7 @@ import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { REGISTER } from '../../../src/phases/nodes.ts';
-import { discardKept, refuseWithoutRoom } from '../../../src/phases/restore-backup.ts';
+import { discardKept, endRestore, refuseWithoutRoom } from '../../../src/phases/restore-backup.ts';
 import { tellAnew } from '../../../src/phases/steps/tell-anew.ts';
 import { refuseOtherCluster } from '../../../src/verbs/restore.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
@@ -83,39 +83,65 @@ describe('a restore from a backup', () => {
     expect([...telling(apply, members), ...telling(apply, { ...saying({}), restoring: true })]).toEqual([]);
   });
 
-  test('goes on where it was ended, and begins anew when it had come to its end', () => {
+  describe('that was begun', () => {
     const begun = 'restored restore-abcdef0123456789-r0';
-    const [first, second] = names as [string, string];
-    const half = planOf(saying({ [first]: begun }));
-    expect(half).not.toContain(`${first}/restore/data`);
-    expect(half).toContain(`${second}/restore/data`);
-    const { steps } = makePlan(restoreFromBackup(snapshot), saying({ [first]: begun }), saying({ [first]: begun }).states);
-    expect(JSON.stringify(steps.find(({ id }) => id === `${second}/restore/data`))).toContain(
-      '--initial-cluster-token restore-abcdef0123456789-r0',
-    );
-    const all = Object.fromEntries(names.map((name) => [name, begun]));
-    expect(planOf(saying(all)).filter((id) => /restore\/(data|stop-api|etcd)$/.test(id))).toEqual([]);
-    expect(planOf(saying({ ...all, [second]: `${begun}\nrestored end` }))).toEqual(expect.arrayContaining(onAll('restore/data')));
+    const second = names[1]!;
+    const all = (lines: string): Record<string, string> => Object.fromEntries(names.map((name) => [name, lines]));
+
+    test('goes on where all members have its data', () => {
+      const steps = planOf(saying(all(begun)));
+      expect(steps.filter((id) => /restore\/(data|stop-api|etcd)$/.test(id))).toEqual([]);
+      expect(steps).toEqual(expect.arrayContaining(onAll('restore/node')));
+    });
+
+    test.each([
+      ['has joined since, or was not given them yet', ''],
+      ['has lost them', `${begun}\ndeleted database`],
+      ['has those of another restore', `${begun}0`],
+      ['knows of its end', `${begun}\nrestored end`],
+    ])('begins anew on all members where one %s', (_, lines) => {
+      expect(planOf(saying({ ...all(begun), [second]: lines }))).toEqual(expect.arrayContaining(onAll('restore/data')));
+    });
+
+    test('on fresh hosts leaves their API servers, and the nodes, to apply again', () => {
+      const { steps } = makePlan(restoreFromBackup(snapshot), members, members.states);
+      expect(JSON.stringify(steps.find(({ id }) => id === `${second}/restore/etcd`))).toContain('-r1 fresh >');
+      expect(planOf(saying(all(`${begun}\nrestored fresh`)))).toEqual(onAll('restore/serves'));
+      const resumed = { ...saying(all(`${begun}\nrestored fresh`)), restoring: true };
+      const ids = makePlan(apply, resumed, resumed.states).steps.map(({ id }) => id);
+      expect(ids).toEqual(expect.arrayContaining([...onAll('nodes/register'), 'cp-1/addons/anew']));
+    });
+
+    test('is ended by an apply that is not its own', () => {
+      const ends = (context: Context): string[] => endRestore.plan(context).map(({ id }) => id);
+      expect(ends(saying(all(begun)))).toEqual(onAll('restore/end'));
+      expect([ends({ ...saying(all(begun)), restoring: true }), ends(saying(all(`${begun}\nrestored end`)))]).toEqual([[], []]);
+    });
+
+    test('is ended on the others by a member that joins', () => {
+      const context = saying(all(begun));
+      const joining = { ...context, states: { ...context.states, [second]: emptyState }, limit: [second] };
+      expect(endRestore.plan(joining).map(({ host }) => host)).toEqual(names.filter((name) => name !== second));
+    });
   });
 
-  test('goes on from a revision that grows with the clock, whatever the snapshot has, and from the same one where it was begun', async () => {
-    const [first, second] = names as [string, string];
+  test('goes on from a revision that grows with the clock, whatever the snapshot has', async () => {
+    const second = names[1]!;
     /** What the second member makes of a snapshot with this revision. */
-    const made = async (minutes: number, has: number, context = saying({})): Promise<{ revision: number; token: string }> => {
+    const made = async (minutes: number, has: number): Promise<{ revision: number }> => {
+      const context = saying({});
       const { steps } = makePlan(restoreFromBackup({ ...snapshot, at: snapshot.at + minutes * 60_000 }), context, context.states);
       const { action } = steps.find(({ id }) => id === `${second}/restore/data`)!;
       const tools = `rm() { :; }; chown() { :; }; nice() { case $5 in status) echo '{"hash":1,"revision":${has},"totalKey":1}' ;; *) echo "$@" ;; esac; }`;
       const { stdout } = await execa('sh', { input: `${tools}\n${action.kind === 'script' ? action.script : ''}` });
-      return { revision: has + Number(/--bump-revision (\d+)/.exec(stdout)![1]), token: /-token (\S+)/.exec(stdout)![1]! };
+      return { revision: has + Number(/--bump-revision (\d+)/.exec(stdout)![1]) };
     };
     const one = await made(0, 5000);
     const ofLaterBackup = await made(1, one.revision + 5000);
     const ofFirstAgain = await made(2, 5000);
     expect(ofLaterBackup.revision).toBeGreaterThan(one.revision + 100_000);
     expect(ofFirstAgain.revision).toBeGreaterThan(ofLaterBackup.revision + 100_000);
-    expect(await made(3, 5000, saying({ [first]: `restored ${one.token}` }))).toEqual(one);
-    // Begun by an earlier Slipway, and with a clock that is behind.
-    expect((await made(0, 5000, saying({ [first]: 'restored restore-abcdef0123456789-r0' }))).revision).toBe(1_000_005_000);
+    // With a clock that is behind.
     expect((await made(-1, one.revision)).revision).toBe(one.revision + 1_000_000_000);
   });
 
@@ -135,8 +161,10 @@ describe('a restore from a backup', () => {
     };
     expect(code(() => refuseWithoutRoom({ ...members, facts }, snapshot))).toBe('RESTORE_NO_SPACE');
     // What a run that was stopped has taken of the room is not asked for again.
-    for (const lines of [`begun ${2 ** 30}\nbegun ${2 ** 29}`, `restored restore-${snapshot.sha256.slice(0, 16)}-r0`])
-      expect(code(() => refuseWithoutRoom({ ...saying({ [first]: lines }), facts }, snapshot))).toBeUndefined();
+    const lines = `begun ${2 ** 30}\nbegun ${2 ** 29}`;
+    expect(code(() => refuseWithoutRoom({ ...saying({ [first]: lines }), facts }, snapshot))).toBeUndefined();
+    const restored = Object.fromEntries(names.map((name) => [name, `restored restore-${snapshot.sha256.slice(0, 16)}-r0`]));
+    expect(code(() => refuseWithoutRoom({ ...saying(restored), facts }, snapshot))).toBeUndefined();
     const manifest = { cluster: 'production', kubernetes: '1.36.3' } as Parameters<typeof refuseOtherCluster>[1];
     const judge = (name: string, version: string): string | undefined =>
       code(() => refuseOtherCluster({ name, kubernetes: { ...members.cluster.kubernetes, version } }, manifest));
