@@ -1,4 +1,4 @@
-import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments } from 'yaml';
+import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments, type Scalar, visit } from 'yaml';
 import { messageOf, SlipwayError, SlipwayErrors, type Where } from '../base/errors.ts';
 import { show, valueAt } from './issues.ts';
 
@@ -54,20 +54,20 @@ export function parseManifests(files: readonly ManifestFile[]): Manifests {
     else first.set(key, where);
   }
   if (errors.length > 0) throw invalid(errors);
+  const written = objects.map(({ value }) => withoutStringData(value));
+  const again = objects.flatMap((entry, i) => (entry.bare ? marked(entry) : written[i] === entry.value ? [] : JSON.stringify(written[i])));
   return {
     // Every file begins with a separator: kubectl takes a stream that begins with { for nothing but JSON.
-    text: [...files.map(({ text }) => text.replace(/^\uFEFF/, '').trimEnd()), ...objects.filter(({ bare }) => bare).map(marked)]
-      .map((text) => `---\n${text}\n`)
-      .join(''),
+    text: [...files.map(({ text }) => text.replace(/^\uFEFF/, '').trimEnd()), ...again].map((text) => `---\n${text}\n`).join(''),
     objects: objects.map(({ object }) => object),
     lasting: objects.filter(({ expires }) => !expires).map(({ object }) => object),
-    written: objects.map(({ value }) => value),
+    written,
   };
 }
 
-/** Equal for the same kind, in whatever version of its API it is written. */
+/** In lower case, and equal for the same kind in whatever version of its API it is written: kubectl finds a Namespace also as `namespace`. */
 export function kindOf({ apiVersion, kind }: Pick<ManifestObject, 'apiVersion' | 'kind'>): string {
-  return `${kind}.${groupOf(apiVersion)}`;
+  return `${kind.toLowerCase()}.${groupOf(apiVersion)}`;
 }
 
 export const groupOf = (apiVersion: string): string => (apiVersion.includes('/') ? apiVersion.slice(0, apiVersion.indexOf('/')) : '');
@@ -90,6 +90,23 @@ function marked({ object: { apiVersion, kind, ...names }, value: { kind: _, meta
   const annotations = { 'slipway.dev/made-from': 'spec.addons.manifests' };
   return JSON.stringify({ apiVersion, kind, metadata: { ...names, ...metadata, annotations }, ...rest });
 }
+
+/**
+ * A Secret with all its keys in `data`; any other object as it is. What came from `stringData` belongs to nobody there, and would stay when it leaves the file.
+ *
+ * @see https://kubernetes.io/docs/concepts/configuration/secret/ ("The stringData field for a Secret does not work well with server-side apply")
+ */
+function withoutStringData(object: WrittenObject): WrittenObject {
+  const { stringData, ...rest } = object as WrittenObject & Partial<Record<'data' | 'stringData', Record<string, Text> | null>>;
+  if (!isSecret(object) || !stringData) return object;
+  return { ...rest, data: { ...encoded(rest.data ?? {}, 'utf8'), ...encoded(stringData, 'base64') } } as WrittenObject;
+}
+
+/** A value of a Secret. */
+type Text = string | Uint8Array | null;
+
+const encoded = (values: Record<string, Text>, encoding: BufferEncoding): Record<string, string> =>
+  Object.fromEntries(Object.entries(values).map(([key, text]) => [key, Buffer.from(text ?? '').toString(encoding)]));
 
 interface Fault {
   where: Where;
@@ -162,7 +179,18 @@ function unreadable(error: unknown, where: Where): Fault {
   };
 }
 
+/** kubectl leaves as they are dates, 12:30, and what only looks like a number (e12, more than 16 hexadecimal digits). */
+const staysText = ({ value, format }: Scalar): boolean =>
+  value instanceof Date ||
+  (typeof value === 'number' && (!Number.isFinite(value) || format === 'TIME' || (format === 'HEX' && Math.abs(value) >= 2 ** 64)));
+
+/** With the values that kubectl reads. */
 function plain(document: Document.Parsed): unknown {
+  visit(document, {
+    Scalar(_, node) {
+      if (staysText(node)) node.value = node.source;
+    },
+  });
   // Many aliases are a file's own affair; what a bomb would cost is bounded here.
   return document.toJS({ maxAliasCount: 1000 });
 }
@@ -190,9 +218,11 @@ function objectsOf(value: unknown, path: Placed['path'] = []): Placed[] {
     : [{ value, path }];
 }
 
+const isSecret = (value: unknown): boolean => valueAt(value, ['apiVersion']) === 'v1' && valueAt(value, ['kind']) === 'Secret';
+
 /** The API server would refuse these with their values, and write its answer to the audit log. */
 function mistypedIn({ value, path }: Placed, document: Document.Parsed): { message: string; hint: string; offset: number | undefined }[] {
-  if (valueAt(value, ['apiVersion']) !== 'v1' || valueAt(value, ['kind']) !== 'Secret') return [];
+  if (!isSecret(value)) return [];
   const nodeAt = (keys: string[]): unknown => nodeIn(document, [...path, ...keys]);
   const fault = (keys: string[], wanted: string, hint: string) => {
     const node = nodeAt(keys);
@@ -202,18 +232,12 @@ function mistypedIn({ value, path }: Placed, document: Document.Parsed): { messa
     const entries = valueAt(value, [field]) ?? {};
     if (typeof entries !== 'object' || Array.isArray(entries)) return fault([field], 'mapping', 'Write it as NAME: VALUE.');
     return Object.entries(entries)
-      .filter(([key, entry]) => !isText(entry, nodeAt([field, key])))
+      .filter(([, entry]) => !isText(entry))
       .map(([key]) => fault([field, key], 'text', 'Put it in quotes.'));
   });
 }
 
-/** For kubectl, which leaves as they are dates, 12:30, and what only looks like a number (e12, more than 16 hexadecimal digits). */
-function isText(value: unknown, node: unknown): boolean {
-  // How it is written is not known of an alias.
-  if (typeof value === 'number')
-    return !Number.isFinite(value) || !isScalar(node) || node.format === 'TIME' || (node.format === 'HEX' && Math.abs(value) >= 2 ** 64);
-  return value === null || typeof value === 'string' || value instanceof Date || value instanceof Uint8Array;
-}
+const isText = (value: unknown): boolean => value === null || typeof value === 'string' || value instanceof Uint8Array;
 
 function identify(value: unknown, where: Where): Fault | Found {
   const fault = (message: string, hint?: string): Fault => ({ where, message, ...(hint === undefined ? {} : { hint }) });
@@ -248,7 +272,7 @@ function identify(value: unknown, where: Where): Fault | Found {
     object: { apiVersion, kind, ...(namespace === undefined ? {} : { namespace }), name },
     value: value as WrittenObject,
     bare: ![...Object.values(fields), ...Object.values(labels)].some(isWritten),
-    expires: kindOf({ apiVersion, kind }) === 'Job.batch' && isWritten(valueAt(value, ['spec', 'ttlSecondsAfterFinished'])),
+    expires: kindOf({ apiVersion, kind }) === 'job.batch' && isWritten(valueAt(value, ['spec', 'ttlSecondsAfterFinished'])),
   };
 }
 

@@ -76,7 +76,7 @@ export const userManifests: Phase<Context> = {
         ...(strangers.length > 0 ? [`leave what is not of spec.addons.manifests, though it is listed there: ${names(strangers)}`] : []),
         ...(out.length === 0 ? ['note the versions in which objects are written now'] : []),
       ].join('; '),
-      action: { kind: 'script', script: pruneScript({ digest, wanted, left: left.map(stub) }) },
+      action: { kind: 'script', script: pruneScript({ digest, wanted }, left) },
       drift: false,
       ...(wanted.length === 0 ? { undoes: [apply.id] } : {}),
     };
@@ -92,20 +92,20 @@ function keptBy({ unscoped }: AppliedObjects): (object: ManifestObject) => Manif
   return (object) => (kinds.has(kindOf(object)) ? { apiVersion: object.apiVersion, kind: object.kind, name: object.name } : object);
 }
 
-const CRD = 'CustomResourceDefinition.apiextensions.k8s.io';
+const CRD = 'customresourcedefinition.apiextensions.k8s.io';
 
 /** Whether an object belongs to the cluster itself, or would take along one of these when it is deleted. */
 function neededBy({ objects, written }: Manifests): (object: ManifestObject) => boolean {
   const namespaces = new Set([...SYSTEM_NAMESPACES, ...objects.map(({ namespace }) => namespace)]);
-  // The name of a definition, PLURAL.GROUP, does not tell its kind: it may be any of the group that the files do not define.
+  // The name of a definition does not tell its kind: it may be any of the group that the files do not define.
   const defined = new Set(
     written
       .filter(({ kind }) => kind === 'CustomResourceDefinition')
-      .map((object) => [valueAt(object, ['spec', 'names', 'kind']), valueAt(object, ['spec', 'group'])].join('.')),
+      .map((object) => [valueAt(object, ['spec', 'names', 'kind']), valueAt(object, ['spec', 'group'])].join('.').toLowerCase()),
   );
   const groups = new Set(objects.filter((object) => !defined.has(kindOf(object))).map(({ apiVersion }) => groupOf(apiVersion)));
   return ({ name, ...type }) =>
-    kindOf(type) === 'Namespace.' ? namespaces.has(name) : kindOf(type) === CRD && groups.has(name.slice(name.indexOf('.') + 1));
+    kindOf(type) === 'namespace.' ? namespaces.has(name) : kindOf(type) === CRD && groups.has(groupDefinedBy(name));
 }
 
 /** What kubectl get and delete take for the object; one line, so that it can be counted and compared. */
@@ -146,6 +146,15 @@ function rank({ kind }: ManifestObject): number {
   return ['Namespace', 'CustomResourceDefinition'].indexOf(kind);
 }
 
+/** The name of a CustomResourceDefinition is PLURAL.GROUP. */
+const groupDefinedBy = (name: string): string => name.slice(name.indexOf('.') + 1);
+
+/** Custom resources that go with a definition of their group, and so most times with their operator: only that takes its finalizers off them. */
+function beforeOperators(left: readonly ManifestObject[]): ManifestObject[] {
+  const groups = new Set(left.flatMap((object) => (kindOf(object) === CRD ? groupDefinedBy(object.name) : [])));
+  return left.filter(({ apiVersion }) => groups.has(groupOf(apiVersion)));
+}
+
 interface Recorded {
   digest: string;
   wanted: readonly string[];
@@ -175,12 +184,12 @@ const WRONG = [
   '*error converting *',
 ];
 
-function pruneScript({ digest, wanted, left }: Recorded & { left: readonly string[] }): Shell {
+function pruneScript({ digest, wanted }: Recorded, left: readonly ManifestObject[]): Shell {
   const prune = scriptOf('phases/prune-user-manifests', {
     ...{ KUBECTL, RECORD: MANIFESTS_RECORD, LIVE: STUBS },
-    ...{ LEFT: left.join('\n'), WANTED: wanted.join('\n'), DIGEST: digest },
+    ...{ FIRST: beforeOperators(left).map(stub).join('\n'), LEFT: left.map(stub).join('\n'), WANTED: wanted.join('\n'), DIGEST: digest },
   });
   return begin() + prune + untilDone('s_prune', 60);
 }
 
-const STUBS = `{{range .items}}{{$ours := false}}{{with .metadata.labels}}{{$ours = eq (or (index . "app.kubernetes.io/managed-by") "") "slipway"}}{{end}}{{if not $ours}}${IF_MADE}{"apiVersion":"{{.apiVersion}}","kind":"{{.kind}}","metadata":{ {{- with .metadata.namespace}}"namespace":"{{.}}",{{end}}"name":"{{.metadata.name}}"}}{{"\\n"}}{{end}}{{end}}{{end}}`;
+const STUBS = `{{range .items}}{{$ours := false}}{{with .metadata.labels}}{{$ours = eq (or (index . "app.kubernetes.io/managed-by") "") "slipway"}}{{end}}{{if not $ours}}${IF_MADE}{{.metadata.uid}} {"apiVersion":"{{.apiVersion}}","kind":"{{.kind}}","metadata":{ {{- with .metadata.namespace}}"namespace":"{{.}}",{{end}}"name":"{{.metadata.name}}"}}{{"\\n"}}{{end}}{{end}}{{end}}`;

@@ -44,6 +44,14 @@ spec:
   ttlSecondsAfterFinished: 0
   template: { spec: { restartPolicy: Never, containers: [{ name: none, image: none }] } }
 `;
+const OPERATOR = `apiVersion: apps/v1
+kind: Deployment
+metadata: { name: operator }
+spec:
+  replicas: 0
+  selector: { matchLabels: { app: operator } }
+  template: { metadata: { labels: { app: operator } }, spec: { containers: [{ name: none, image: none }] } }
+`;
 const NOTE = (text: string): string => `apiVersion: v1\nkind: ConfigMap\nmetadata: { name: note }\ndata: { text: ${text} }\n`;
 
 /** Asks on and on, on the pod's node and in its network, as its own resolv.conf says. */
@@ -239,6 +247,32 @@ describe('addons of the cluster file', () => {
     ]);
     expect(await lab.kubectl('get namespace shop -o jsonpath={.status.phase}')).toBe('Active');
     await unchanged();
+  });
+
+  test('a key that leaves stringData leaves the Secret; an object that failed under another line stays', async () => {
+    const secret = (keys: string): string => `{ apiVersion: v1, kind: Secret, metadata: { name: users }, stringData: { ${keys} } }`;
+    const role = (metadata: string, verbs: string): string =>
+      `{ apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: { ${metadata} }, rules: [{ nonResourceURLs: [/a], verbs: [${verbs}] }] }`;
+    await writeFile(path('manifests/c-more.yaml'), `${secret('alice: 2026-01-01, bob: b')}\n---\n${role('name: mine, namespace: a', '')}`);
+    expect((await lab.slipway('apply', '--yes')).exitCode).toBe(1);
+    expect(await lab.kubectl('get secret users -o jsonpath={.data.bob}')).toBe('Yg==');
+    await writeFile(path('manifests/c-more.yaml'), `${secret('alice: 2026-01-01')}\n---\n${role('name: mine', 'get')}`);
+    await lab.ok('apply', '--yes');
+    expect(JSON.parse(await lab.kubectl('get secret users -o jsonpath={.data}'))).toEqual({ alice: btoa('2026-01-01') });
+    expect(await there('clusterrole mine')).toBe(true);
+  });
+
+  test('what may be an operator goes when the custom resources that leave with it are gone', async () => {
+    const lamp = '{ apiVersion: example.com/v1, kind: Lamp, metadata: { name: held, finalizers: [example.com/off] } }';
+    await writeFile(path('manifests/c-more.yaml'), [OPERATOR, LAMPS, lamp].join('\n---\n'));
+    await lab.ok('apply', '--yes');
+    await rm(path('manifests/c-more.yaml'));
+    const removal = lab.ok('apply', '--yes');
+    await lab.kubectl('wait --for=jsonpath={.metadata.deletionTimestamp} lamp/held --timeout=120s');
+    const hadOperator = await there('deployment operator');
+    await lab.kubectl(`patch lamp held --type merge -p '{"metadata":{"finalizers":null}}'`);
+    await removal;
+    expect([hadOperator, await there('deployment operator')]).toEqual([true, false]);
   });
 
   test('a file with a mistake is refused before a host is asked; what the API server refuses fails at once, with its words', async () => {

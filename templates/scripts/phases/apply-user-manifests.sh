@@ -15,12 +15,18 @@ s_applied() {
   if [ -z "$LASTING" ] || printf '%s\n' "$LASTING" | $KUBECTL get -f - -o name >/dev/null 2>"$s_f.said"; then echo yes; return; fi
   grep -q -e '(NotFound)' -e 'no matches for kind' "$s_f.said" || { cat "$s_f.said" >&2; return 1; }
 }
+# Such as the port of a Service that has another name now.
+s_in_the_way() {
+  if grep -q 'already' "$s_f.said" && [ "$(wc -l <"$s_f.all")" -gt "$(printf '%s\n' "$WANTED" | wc -l)" ]; then
+    echo 'What left the files is deleted only when these are applied. Where it is in their way, delete it with kubectl: slipway plan names it.'
+  fi
+}
 s_apply() {
   $KUBECTL -n kube-system get configmap "$RECORD" --ignore-not-found -o go-template='{{with .data}}{{.objects}}{{end}}' >"$s_f.before" || return
   s_is=$(s_applied) || return
   [ "$s_is" != yes ] || return 0
   { cat "$s_f.before"; printf '%s\n' "$WANTED"; } | grep '^{' | sort -u >"$s_f.all"
   s_record '' "$s_f.all" || return
-  $APPLY -f "$s_f" >/dev/null 2>"$s_f.said" || { s_unquoted <"$s_f.said"; return 1; }
+  $APPLY -f "$s_f" >/dev/null 2>"$s_f.said" || { s_in_the_way; s_unquoted <"$s_f.said"; return 1; }
   s_record "$DIGEST" "$s_f.all"
 }

@@ -108,6 +108,15 @@ describe('manifests', () => {
     },
   );
 
+  test('are said again with stringData as data, as kubectl reads it: only there a key goes when it leaves the file', () => {
+    const { text } = parse(`${secret}data: { a: YQ==, b: YQ== }\nstringData: { b: 2026-01-01, c: &c 12:30, d: *c, e: !!binary YQ==, f: }`);
+    const base64 = (plain: string): string => Buffer.from(plain).toString('base64');
+    expect(JSON.parse(text.split('---\n').at(-1)!)).toEqual({
+      ...{ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'a' } },
+      data: { a: 'YQ==', b: base64('2026-01-01'), c: base64('12:30'), d: base64('12:30'), e: 'YQ==', f: '' },
+    });
+  });
+
   test('keep an empty spec when they get that field', () => {
     const { text } = parse('apiVersion: example.com/v1\nkind: Lamp\nmetadata: { name: desk }\nspec: {}\n');
     expect(JSON.parse(text.split('---\n').at(-1)!)).toHaveProperty('spec', {});

@@ -113,6 +113,11 @@ describe('manifests of the cluster file', () => {
     expect((steps.at(-1)!.action as ScriptAction).script).not.toContain('kubectl delete');
   });
 
+  test('are the same when their kind was written in lower case before', () => {
+    const steps = planned({ ...context, manifests: manifests(object('Namespace', 'shop')) }, recorded('namespace', 'shop'));
+    expect(steps.at(-1)!.summary).toBe('note the versions in which objects are written now');
+  });
+
   test('are the same whatever namespace is written into one that belongs to none', () => {
     const there = [
       recorded('Namespace', 'shop', 'stray'),
