@@ -1,4 +1,5 @@
 import { bug } from '../base/errors.ts';
+import { scriptOf } from '../base/scripts.ts';
 import { LOCAL_BACKUPS } from '../config/schema.ts';
 import type { BackupSchedule, Bucket, Cluster } from '../config/cluster.ts';
 import type { Component, FileSpec, PackageUse } from './component.ts';
@@ -10,12 +11,12 @@ export const DIRECTORY = '/etc/slipway/backup';
 const SCRIPT = `${DIRECTORY}/run`;
 const SNAPSHOT = `${DIRECTORY}/snapshot`;
 const RECIPIENTS = `${DIRECTORY}/recipients`;
-const SERVICE = 'slipway-backup.service';
-const SERVICE_FILE = `${UNITS}/${SERVICE}`;
+export const BACKUP_SERVICE = 'slipway-backup.service';
+const SERVICE_FILE = `${UNITS}/${BACKUP_SERVICE}`;
 export const BACKUP_TIMER = 'slipway-backup.timer';
 export const TIMER_FILE = `${UNITS}/${BACKUP_TIMER}`;
 const AT_BOOT = `${UNITS}/timers.target.wants/${BACKUP_TIMER}`;
-/** One file: the state directory as it was last copied here, encrypted. */
+/** The state directory as it was last copied here, encrypted, as `NAME.age`; and `recipients`, for whom. */
 export const STATE_COPIES = '/var/lib/slipway/state';
 /** What came of the last backups that this host has made. */
 export const RESULTS = '/var/lib/slipway/backup';
@@ -23,18 +24,14 @@ export const RESULTS = '/var/lib/slipway/backup';
 /**
  * Prints `timer active` where there is a timer, and `service activating` while a backup is being made; `success SECONDS BYTES PATH` of the last one, and
  * `failure SECONDS WHY` when one that was begun later did not come to a good end; times are in seconds since 1970. Prints `state behind` where the
- * state directory was not copied here since the recipients were written: it may be for other keys.
+ * state directory was not copied here for the recipients that the host has: its backups take two keys then.
  */
 export const BACKUP_PROBE = {
   name: 'backup',
-  script: `[ -e ${TIMER_FILE} ] || exit
-echo "timer $(systemctl is-active ${BACKUP_TIMER})"
-echo "service $(systemctl is-active ${SERVICE})"
-for s_r in success failure; do sed "s/^/$s_r /;q" ${RESULTS}/$s_r 2>/dev/null; done
-for s_r in ${STATE_COPIES}/*.age; do [ -e "$s_r" ] && [ ! ${RECIPIENTS} -nt "$s_r" ] || echo 'state behind'; done`,
+  script: scriptOf('view/backup', { TIMER_FILE, TIMER: BACKUP_TIMER, SERVICE: BACKUP_SERVICE, RESULTS, COPIES: STATE_COPIES, RECIPIENTS }),
 };
 
-export const START_TIMER = startTimer(BACKUP_TIMER, SERVICE);
+export const START_TIMER = startTimer(BACKUP_TIMER, BACKUP_SERVICE);
 
 /** What it needs of the distribution. */
 export const backupPackages = ({ backup: wanted }: Pick<Cluster, 'backup'>): readonly PackageUse[] =>

@@ -1,5 +1,14 @@
 import { sh } from '../base/quote.ts';
-import { backup as component, BACKUP_PROBE, BACKUP_TIMER, DIRECTORY, RESULTS, START_TIMER, TIMER_FILE } from '../components/backup.ts';
+import {
+  backup as component,
+  BACKUP_PROBE,
+  BACKUP_SERVICE,
+  BACKUP_TIMER,
+  DIRECTORY,
+  RESULTS,
+  START_TIMER,
+  TIMER_FILE,
+} from '../components/backup.ts';
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { controlPlanes } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -68,7 +77,7 @@ const withdrawal = (context: Context, host: Host): Desired => ({
   summary: 'take its scheduled backups away; those that it has made stay',
   action: {
     kind: 'script',
-    script: sh`systemctl stop ${BACKUP_TIMER}\nrm -rf ${component.ownedPaths} ${RESULTS}\nsystemctl daemon-reload`,
+    script: sh`systemctl stop ${BACKUP_TIMER}\nrm -rf ${component.ownedPaths} ${RESULTS}\nsystemctl daemon-reload\nsystemctl reset-failed ${BACKUP_SERVICE} 2>/dev/null || :`,
   },
   undoes: recordedOf(context, host, component).filter((id) => !id.endsWith('/link/age')),
 });

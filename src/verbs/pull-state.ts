@@ -46,7 +46,7 @@ const diverged = (directory: string, host: string): SlipwayError =>
     code: 'STATE_DIVERGED',
     category: 'refused',
     where: { file: directory },
-    hint: 'Move the directory to another place and pull again: slipway apply then issues anew what only it had.',
+    hint: `Move the directory to another place and pull again: slipway apply then issues anew what only it had. But if it has rotated keys or authorities, it is the one that counts: delete ${STATE_COPIES} on the hosts, then slipway state push.`,
   });
 
 async function newestCopy(open: OpenCluster): Promise<{ host: string; bytes: Buffer }> {

@@ -11,7 +11,7 @@ import { isInUse, isSecret, rotatableName, settledAt, signsElsewhere, stageOf, t
 import type { AuthorityRecord } from '../pki/types.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying } from './planning.ts';
-import { renewCopies, type Confirm, type VerbPipeline } from './run.ts';
+import { copyForBackups, renewCopies, type Confirm, type VerbPipeline } from './run.ts';
 
 export interface RotateOptions {
   /** None: what an earlier run has begun, or else all of `among`. */
@@ -87,7 +87,12 @@ export async function rotate(open: OpenCluster, { names, among: all, endTokens =
       playbook,
       rotating: new Set(rotating),
       // Who has agreed to the first stage has agreed to all.
-      confirm: async (proposal) => agreed || (await ask(proposal)),
+      confirm: async (proposal) => {
+        if (!agreed && !(await ask(proposal))) return false;
+        // Where the hosts take no copy, their backups would go on with keys that open nothing.
+        await copyForBackups(open, proposal.context);
+        return true;
+      },
     });
     return runPipeline({ ...copyingFirst(open, pipeline), record: (gathered) => renewCopies(open, (context = gathered.context)) });
   };
@@ -187,7 +192,7 @@ const copyingFirst = (open: OpenCluster, pipeline: VerbPipeline): VerbPipeline =
     const { materials, local } = pipeline.operator(gathered);
     const makeShared: LocalHandler = async (...given) => {
       await local['make-shared']!(...given);
-      await renewCopies(open, gathered.context);
+      await copyForBackups(open, gathered.context);
     };
     return { materials, local: { ...local, 'make-shared': makeShared } };
   },

@@ -86,13 +86,18 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
   return { ...finish, without: [...unreached, ...skip.map((id) => `the phase ${id}`)] };
 }
 
-/** What scheduled backups take along, after a run. That has done its work, whatever becomes of this. */
-export async function renewCopies(open: OpenCluster, context: Context): Promise<void> {
+/** Gives scheduled backups the state directory that they take along. Throws as copyState. */
+export async function copyForBackups(open: OpenCluster, context: Context): Promise<void> {
   const lock = open.cluster.backup;
   if (!lock) return;
   // What encrypts them takes a moment to load.
   const { copyState, keepers } = await import('./state-copies.ts');
-  await copyState(open, { context, hosts: keepers(context), lock }).catch((error: unknown) => {
+  await copyState(open, { context, hosts: keepers(context), lock });
+}
+
+/** The same after a run. That has done its work, whatever becomes of this. */
+export async function renewCopies(open: OpenCluster, context: Context): Promise<void> {
+  await copyForBackups(open, context).catch((error: unknown) => {
     // Files of this machine may be missing or read-only, which a run with nothing to do has not tried.
     if (!isSlipwayError(error) && codeOf(error) === undefined) throw error;
     const { message, hint } = error as SlipwayError;

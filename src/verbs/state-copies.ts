@@ -4,7 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import { memberOf, sealed, type Manifest, type Member } from '../backup/archive.ts';
 import type { Lock } from '../backup/encryption.ts';
 import { sha256Of } from '../base/digest.ts';
-import { SlipwayError } from '../base/errors.ts';
+import { messageOf, SlipwayError } from '../base/errors.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { STATE_COPIES } from '../components/backup.ts';
 import { isServer, servers } from '../components/topology.ts';
@@ -38,12 +38,22 @@ export async function keptByOperator({ file, state }: Operator, context: Context
   const names = await readNodeNames(state.directory);
   return [
     memberOf('cluster.yaml', await readClusterFile(clusterFile)),
-    memberOf('cluster.lock', await readFile(lockPathOf(clusterFile))),
+    memberOf('cluster.lock', await lockBeside(clusterFile)),
     memberOf(FIXED_VALUES, `${JSON.stringify(fixedValues(context), null, 2)}\n`),
     ...[...(await state.files())].map(([name, bytes]) => memberOf(`state/${name}`, bytes)),
     ...(Object.keys(names).length > 0 ? [memberOf(`state/${NAMES.file}`, JSON.stringify(names))] : []),
   ];
 }
+
+const lockBeside = (clusterFile: string): Promise<Buffer> =>
+  readFile(lockPathOf(clusterFile)).catch((error: unknown) => {
+    throw new SlipwayError(`cluster.lock goes along with the state directory, and cannot be read: ${messageOf(error)}`, {
+      code: 'STATE_NOT_COPIED',
+      category: 'failed',
+      where: { file: lockPathOf(clusterFile) },
+      hint: 'bring it back from version control, or write it anew: slipway artifacts lock',
+    });
+  });
 
 /** A copy is another one when another certificate was issued, or another key made. */
 export const nameOf = (inventory: Buffer): string => sha256Of(inventory).slice(0, 16);
@@ -82,7 +92,10 @@ export async function copyState(
   };
   const copy = await buffer(await sealed({ manifest, members, lock }));
 
-  const script = scriptOf('verbs/copy-state', { KNOWN: known.join(' '), PLACE: STATE_COPIES, NAME: name, SHA: sha256Of(copy) });
+  const script = scriptOf('verbs/copy-state', {
+    ...{ KNOWN: known.join(' '), PLACE: STATE_COPIES, NAME: name, SHA: sha256Of(copy) },
+    RECIPIENTS: 'recipients' in lock ? lock.recipients.join('\n') : '',
+  });
   await everyHost(hosts, async ({ name: host }) => {
     const { code, stdout, stderr } = await (await open.runner(host)).run(script, { stdin: copy });
     if (code === 65) throw newer(host, stdout.trim());

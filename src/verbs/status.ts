@@ -178,7 +178,7 @@ function problemsOf(
     ...(backups?.failed ? [warned([backups.failed.host], 'the last scheduled backup failed', 'slipway verify tells more')] : []),
     // The other members leave the backup to one whose etcd answers.
     ...(stopped.length > 0 ? [warned(stopped, 'the timer of its backups does not run', 'slipway apply')] : []),
-    ...(behind.length > 0 ? [warned(behind, STATE_BEHIND, 'slipway state push')] : []),
+    ...(behind.length > 0 ? [warned(behind, STATE_BEHIND, 'slipway apply')] : []),
   ];
 }
 

@@ -16,7 +16,7 @@ export interface ScheduledBackups {
   behind: string[];
 }
 
-export const STATE_BEHIND = 'its backups have no state directory, or one for keys that the cluster file named before';
+export const STATE_BEHIND = 'its backups have no state directory, or one for other keys than they are for themselves';
 
 /** Where it is, in words. */
 export const placeOf = ({ host, path }: { host: string; path: string }): string => `${path} ${path.startsWith('/') ? 'on' : 'by'} ${host}`;
@@ -71,5 +71,7 @@ export const STATE_COPY_PROBE = {
   script: `[ ! -e ${TIMER_FILE} ] || for s_c in ${STATE_COPIES}/*.age; do [ -e "$s_c" ] && [ ! ${RECORD} -nt "$s_c" ] || echo old; done`,
 };
 
-export const hasOldCopy = ({ cluster, states }: Observed): boolean =>
-  cluster.hosts.filter(isEtcdMember).some(({ name }) => states[name]?.probes[STATE_COPY_PROBE.name]?.includes('old'));
+/** Or one for other keys. */
+export const hasOldCopy = (observed: Observed & { now: number }): boolean =>
+  backupsFrom(observed).behind.length > 0 ||
+  observed.cluster.hosts.filter(isEtcdMember).some(({ name }) => observed.states[name]?.probes[STATE_COPY_PROBE.name]?.includes('old'));

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { OPENED_PORTS } from '../../src/components/forwarding.ts';
+import { STATE_BEHIND } from '../../src/view/backups.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { withRoles } from '../helpers/roles.ts';
 
@@ -95,11 +96,19 @@ describe('what comes into the cluster file, and leaves it', () => {
     await also(await backupFor(identity), 'components: { kube-proxy: { args: { metrics-bind-address: nowhere } } }');
     expect((await lab.slipway('apply', '--yes')).exitCode).toBe(1);
     await also(await backupFor(identity));
-    expect((await lab.ok('status')).stdout).toContain('slipway state push');
+    expect((await lab.ok('status')).stdout).toContain(STATE_BEHIND);
 
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
     await lab.on('cp-1', `echo ${identity} | /opt/slipway/bin/age -d -i - /var/lib/slipway/state/*.age >/dev/null`);
-    expect((await lab.ok('status')).stdout).not.toContain('slipway state push');
+    expect((await lab.ok('status')).stdout).not.toContain(STATE_BEHIND);
+  });
+
+  test('a copy for recipients that the hosts do not have yet is warned of', async () => {
+    await also(await backupFor(await generateX25519Identity()));
+    await lab.ok('state', 'push');
+    expect((await lab.ok('status')).stdout).toContain(STATE_BEHIND);
+    await lab.ok('apply', '--yes');
+    expect((await lab.ok('status')).stdout).not.toContain(STATE_BEHIND);
   });
 });
 

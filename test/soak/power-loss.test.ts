@@ -45,7 +45,7 @@ describe('a virtual machine that loses its power as soon as a run has ended', ()
 
   // Only control planes get one, and an emulated processor is too slow for those.
   test('has the copy of a state directory', async () => {
-    const script = scriptOf('verbs/copy-state', { KNOWN: '', PLACE: STATE_COPIES, NAME: 'copy', SHA: sha256Of('sealed') });
+    const script = scriptOf('verbs/copy-state', { KNOWN: '', RECIPIENTS: '', PLACE: STATE_COPIES, NAME: 'copy', SHA: sha256Of('sealed') });
     await lab.on('w-1', LAZY);
     await lab.on('w-1', sh`printf sealed | sh -c ${script}`);
     await bootAfterLoss(lab, 'w-1');

@@ -1,3 +1,5 @@
+import { appendFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { KEYS } from '../helpers/encryption-keys.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
@@ -28,4 +30,24 @@ test('a rotation names the Secret that a policy does not let it write, keeps its
   // What a controller has added does not count as applied by whoever made the Secret.
   await lab.on('cp-1', applyFilled);
   expect(await lab.kubectl('get secret filled -o jsonpath={.data.theirs} | base64 -d')).toBe('b');
+});
+
+test('a rotation does not begin where backups would not get its keys', async () => {
+  const backup = '  backup: { recipients: [age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj] }\n';
+  await appendFile(join(lab.directory, 'cluster.yaml'), backup);
+  await lab.ok('apply', '--yes');
+  // As somebody else leaves it.
+  await lab.on('cp-1', 'cd /var/lib/slipway/state && mv *.age 0123456789abcdef.age');
+  const { exitCode, stderr } = await lab.slipway('secrets', 'rotate', 'encryption-key', '--yes');
+  expect([exitCode, stderr]).toEqual([5, expect.stringContaining('[STATE_COPY_NEWER]')]);
+  expect(await lab.on('cp-1', KEYS)).toBe('k8s:enc:secretbox:v1:key-2');
+});
+
+test('a backup that fails where it cannot even note that is told of', async () => {
+  await lab.on('cp-1', 'systemctl start slipway-backup');
+  await lab.on('cp-1', 'for d in /var/backups/slipway /var/lib/slipway/backup; do mount --bind -o ro $d $d; done');
+  // Times are told in whole seconds.
+  await lab.on('cp-1', 'until [ "$(date +%s)" -gt "$(cut -d " " -f 1 /var/lib/slipway/backup/success)" ]; do sleep 0.1; done');
+  await lab.on('cp-1', '! systemctl start slipway-backup');
+  expect((await lab.ok('verify')).stdout).toContain('it could not note why');
 });

@@ -19,7 +19,7 @@ export const backup: VerifyCheck = {
     const unasked = (knownMembers(context)?.members ?? []).flatMap(({ name }) => (context.leftOut.includes(name) ? [name] : []));
     const ofHosts = [
       ...(stopped.length > 0 ? [warning(stopped, 'the timer of its backups does not run', { hint: 'slipway apply starts it' })] : []),
-      ...(behind.length > 0 ? [warning(behind, STATE_BEHIND, { hint: 'slipway state push' })] : []),
+      ...(behind.length > 0 ? [warning(behind, STATE_BEHIND, { hint: 'slipway apply' })] : []),
     ];
     if (unasked.length > 0)
       return verdict(ofHosts, { message: `not known without ${list(unasked)}: slipway verify asks all members of etcd` });
