@@ -34,7 +34,7 @@ export const deliverArtifacts: Phase<Context> = {
       const packages: Desired[] = uses.map(({ name, provides }) => {
         if (!system) throw bug(`preflight let an unsupported system pass: ${host.name}`);
         const names = [system.packageNames[name]];
-        const fromBundle = bundled && bundled.files[packageFile(names[0]!)] !== undefined && system.installFilesCommand;
+        const fromBundle = bundled && isBundled(context, host, name) && system.installFilesCommand;
         return {
           id: packageStep(host, name),
           host: host.name,
@@ -122,6 +122,12 @@ export function bundledPackages(context: Context, host: Host): LockedArtefact | 
   const { os, arch } = context.facts[host.name]!;
   const found = context.packages?.find((entry) => entry.name === packagesName(systemOf(os)) && entry.arch === arch);
   return found && missingPackages(context, host).length > 0 ? found : undefined;
+}
+
+/** Whether a package that is missing on a host comes from the bundle. */
+export function isBundled(context: Context, host: Host, name: PackageUse['name']): boolean {
+  const own = osModule(context.facts[host.name]!)?.packageNames[name];
+  return own !== undefined && bundledPackages(context, host)?.files[packageFile(own)] !== undefined;
 }
 
 /** The packages that are still to be installed on a host. */

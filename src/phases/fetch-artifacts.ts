@@ -3,8 +3,9 @@ import { count } from '../base/words.ts';
 import type { Phase } from '../engine/phase.ts';
 import { OPERATOR } from '../engine/step.ts';
 import { plannedHosts, type Context } from './context/context.ts';
-import { artefactNames, artefactOf, bundledPackages, isDelivered } from './deliver-artifacts.ts';
+import { artefactNames, artefactOf, bundledPackages, delivery, isDelivered } from './deliver-artifacts.ts';
 import { neededForTurn } from './rollout/node-gate.ts';
+import { isDrift } from './steps/drift.ts';
 import { fetchStep } from './steps/step-ids.ts';
 
 export interface FetchParameters {
@@ -30,13 +31,15 @@ export const fetchArtifacts: Phase<Context> = {
   },
 };
 
-/** What hosts lack; each artefact once. */
+/** What hosts lack; each artefact once. Who leaves the cluster file's changes to apply needs only what they have had. */
 export function artefactsToFetch(context: Context): Artefact[] {
   const wanted = new Map<string, Artefact>();
+  const mends = context.keepsSpecifications ? isDrift(context) : () => true;
   for (const host of plannedHosts(context)) {
     const packages = bundledPackages(context, host);
-    for (const name of [...(packages ? [packages.name] : []), ...artefactNames(context, host), ...neededForTurn(context, host)]) {
-      if (isDelivered(context, host, name)) continue;
+    const lacks = (name: string): boolean => !isDelivered(context, host, name);
+    const own = artefactNames(context, host).filter((name) => lacks(name) && mends(delivery(context, host, name)));
+    for (const name of [...(packages ? [packages.name] : []), ...own, ...neededForTurn(context, host)].filter(lacks)) {
       const artefact = artefactOf(context, host, name);
       wanted.set(`${artefact.name} ${artefact.version} ${artefact.arch}`, artefact);
     }

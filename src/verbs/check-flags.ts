@@ -90,8 +90,8 @@ export interface FetchedFlagsQuestion extends FlagsQuestion {
   onFetch(names: readonly string[]): void;
 }
 
-/** A bundle and its lock are for the processors of the hosts, which this machine need not have. */
-const NOT_BUNDLED = ['ARTIFACT_NOT_LOCKED', 'ARTIFACT_NOT_IN_BUNDLE'];
+/** A bundle and its lock are for the processors of the hosts, which this machine need not have; and a run that has nothing to deliver needs no bundle. */
+const NOT_BUNDLED = ['ARTIFACT_NOT_LOCKED', 'ARTIFACT_NOT_IN_BUNDLE', 'ARTIFACT_BUNDLE_MISSING'];
 
 /**
  * Fetches the binaries that were missing, and asks them; returns what stays unchecked because a bundle does not have them. Throws as checkFlags and the

@@ -106,7 +106,7 @@ export function planning(
       unchecked: unchecked ?? [],
       onFetch: (names) => emit({ code: 'stage', stage: 'check', detail: `fetching ${names.join(', ')} to ask for flags` }),
     });
-    const hint = 'the bundle has none for this machine: a flag that does not exist keeps the unit from starting';
+    const hint = 'no bundle has one for this machine: a flag that does not exist keeps the unit from starting';
     for (const one of left) emit({ code: 'warning', ...uncheckedWarning(one, hint) });
   };
   const read = (these: Whom): Promise<Gathered<Context>> =>

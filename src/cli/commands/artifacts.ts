@@ -98,8 +98,11 @@ async function neededBy(given: Readonly<Record<string, unknown>>, io: Io): Promi
   const { cluster } = await loadCluster(options.file);
   const lockPath = lockPathOf(clusterFile);
   const before = await readLock(lockPath);
-  const archs = architectures(given['arch']) ?? lockedArchitectures(before) ?? [ownArchitecture() ?? 'amd64'];
-  const packages = (await bundleOf(cluster, { clusterFile, env: io.env })?.packages()) ?? [];
+  const bundled = (await bundleOf(cluster, { clusterFile, env: io.env })?.artefacts()) ?? [];
+  const archs = architectures(given['arch']) ??
+    architecturesOf(bundled) ??
+    architecturesOf(before.artifacts) ?? [ownArchitecture() ?? 'amd64'];
+  const packages = bundled.filter(isPackages);
   const artefacts = archs.flatMap((arch) => [
     ...artefactsOf(cluster, arch),
     ...packages
@@ -110,7 +113,7 @@ async function neededBy(given: Readonly<Record<string, unknown>>, io: Io): Promi
   return { cluster, options, store, lockPath, lock: before, artefacts };
 }
 
-function lockedArchitectures({ artifacts }: Lock): Artefact['arch'][] | undefined {
+function architecturesOf(artifacts: Lock['artifacts']): Artefact['arch'][] | undefined {
   return artifacts.length === 0 ? undefined : [...new Set(artifacts.map(({ arch }) => arch))].sort();
 }
 

@@ -23,7 +23,7 @@ const changing: readonly OptionSpec[] = [yes, ...skipping];
 const arch: readonly OptionSpec[] = [
   {
     flags: '--arch <name>',
-    description: 'processors of the hosts: amd64 or arm64; default: those in cluster.lock, else this machine’s',
+    description: 'processors of the hosts: amd64 or arm64; default: those of the bundle, else those in cluster.lock, else this machine’s',
     many: true,
   },
 ];

@@ -37,7 +37,7 @@ export interface Context {
   renewing?: ReadonlySet<string> | undefined;
   /** The steps that are planned bring no certificates: units count those that were issued, due or not. */
   keepsCertificates?: boolean | undefined;
-  /** No certificate is issued only because the cluster file wants other names in it: that is left to apply. */
+  /** No certificate is issued only because the cluster file wants other names in it, and nothing is fetched for its changes: that is left to apply. */
   keepsSpecifications?: boolean | undefined;
   /** What goes one stage further in its rotation with this plan. */
   rotating?: ReadonlySet<Rotatable> | undefined;

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
+import { isPackages } from '../../artifacts/package-names.ts';
 import type { Store } from '../../artifacts/store.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { preflightChecks } from '../../checks/preflight/index.ts';
@@ -125,7 +126,7 @@ export async function openCluster({
         ...{ cluster, limit, reach, without, restoredEtcd, store, state, render, emit },
         // What hosts have called themselves before does not decide who is asked.
         runner: ({ name }: Host) => connect(name, name),
-        packages: await bundle?.packages(),
+        packages: (await bundle?.artefacts())?.filter(isPackages),
         nodeNames: await readNodeNames(state.directory),
         now: Date.now(),
       });

@@ -3,7 +3,6 @@ import { readContents, requireInBundle, verifyOnce, type Contents } from '../../
 import type { ReadOptions } from '../../artifacts/bundle-file.ts';
 import { defaultCacheDirectory } from '../../artifacts/directories.ts';
 import { checkAgainstLock, readLock, requireLocked } from '../../artifacts/lock-file.ts';
-import { isPackages } from '../../artifacts/package-names.ts';
 import { sourceFor, type OnWarning } from '../../artifacts/sources.ts';
 import { createStore, type Store } from '../../artifacts/store.ts';
 import type { Artefact, LockedArtefact } from '../../artifacts/types.ts';
@@ -44,8 +43,8 @@ export interface Bundle {
   verify(options?: ReadOptions): Promise<Contents>;
   /** Throws ARTIFACT_NOT_IN_BUNDLE and ARTIFACT_NOT_LOCKED (refused), each for all that is missing at once. */
   require(wanted: readonly Artefact[]): Promise<void>;
-  /** The distributions' packages in it; none when there is no usable bundle any more: what is installed needs it no longer. */
-  packages(): Promise<LockedArtefact[]>;
+  /** What is in it; nothing when there is no usable bundle any more: what is installed needs it no longer. */
+  artefacts(): Promise<readonly LockedArtefact[]>;
 }
 
 export function bundlePathOf({ artifacts: { source } }: Pick<Cluster, 'artifacts'>): string | undefined {
@@ -68,9 +67,9 @@ export function bundleOf(cluster: Pick<Cluster, 'artifacts'>, { clusterFile, env
       requireInBundle(await readContents(path), wanted, path);
       requireLocked(await readLock(lockPath), wanted, lockPath);
     },
-    async packages() {
+    async artefacts() {
       try {
-        return (await readContents(path)).artifacts.filter(isPackages);
+        return (await readContents(path)).artifacts;
       } catch (error) {
         if (isSlipwayError(error) && ['ARTIFACT_BUNDLE_MISSING', 'ARTIFACT_BUNDLE_INVALID'].includes(error.code)) return [];
         throw error;

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { writeBundle } from '../../../src/artifacts/bundle.ts';
 import { writeLock } from '../../../src/artifacts/lock-file.ts';
+import { isPackages } from '../../../src/artifacts/package-names.ts';
 import { createStore } from '../../../src/artifacts/store.ts';
 import type { Artefact, LockedArtefact } from '../../../src/artifacts/types.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
@@ -41,7 +42,7 @@ async function check(lock: readonly LockedArtefact[], change: (context: Context)
   const cluster = { artifacts: { source: { bundle: join(directory, 'prod.bundle') }, overrides: {} } };
   const place = { clusterFile: join(directory, 'cluster.yaml'), env: { XDG_CACHE_HOME: directory } };
   const [bundle, store] = [bundleOf(cluster, place)!, storeFor(cluster, place)];
-  const context = change({ ...contextOf(), packages: await bundle.packages() });
+  const context = change({ ...contextOf(), packages: (await bundle.artefacts()).filter(isPackages) });
   const open = {
     bundle,
     store,

@@ -1,12 +1,15 @@
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { repair } from '../../../playbooks/repair.ts';
+import { contentDigest } from '../../../src/artifacts/digest.ts';
 import type { LockedArtefact } from '../../../src/artifacts/types.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import type { FetchParameters } from '../../../src/phases/fetch-artifacts.ts';
+import { artefactsToFetch, type FetchParameters } from '../../../src/phases/fetch-artifacts.ts';
+import { checkBundle } from '../../../src/verbs/guards/bundle.ts';
+import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { contextOf, statesAfter } from './context.ts';
 import { installed } from './installed.ts';
 
@@ -66,6 +69,34 @@ describe('packages of a bundle', () => {
         .sort(),
     ).toEqual(['w-1/deliver-artifacts/package-haproxy', 'w-1/deliver-artifacts/packages-debian-12']);
     expect(fetched(steps).map(({ name }) => name)).toEqual([packages.name]);
+  });
+
+  test('are warned of where it lacks one, and where it is gone', async () => {
+    const { context, states } = installed(contextOf());
+    const lost = { ...states, 'w-1': { ...states['w-1']!, commands: states['w-1']!.commands.filter((name) => name !== 'haproxy') } };
+    const warnings = async (found: LockedArtefact[]): Promise<string[]> => {
+      const said: string[] = [];
+      const open = { bundle: { path: 'a.bundle' }, emit: ({ message }: { message: string }) => said.push(message) };
+      const artefacts = { ...lost['w-1'].artefacts, [`${packages.name}/${packages.version}`]: contentDigest(found[0]?.files ?? {}) };
+      await checkBundle(
+        { ...context, packages: found, states: { ...lost, 'w-1': { ...lost['w-1'], artefacts } } },
+        open as unknown as OpenCluster,
+      );
+      return said;
+    };
+    const warning = [expect.stringContaining('no haproxy for the system of w-1 is to be had from a.bundle')];
+    expect(await warnings([packages])).toEqual([]);
+    expect(await warnings([{ ...packages, files: { 'socat.deb': 'a'.repeat(64) } }])).toEqual(warning);
+    expect(await warnings([])).toEqual(warning);
+  });
+
+  test('and binaries that only a pending change needs are not asked for by a repair', () => {
+    const { states } = installed(contextOf());
+    const pending = { ...installed(contextOf('  addons: { metricsServer: true }')).context, states };
+    expect(artefactsToFetch(pending).map(({ name }) => name)).toEqual(['image-metrics-server']);
+    expect(artefactsToFetch({ ...pending, keepsSpecifications: true })).toEqual([]);
+    const lost = { ...states, 'w-1': { ...states['w-1']!, artefacts: {} } };
+    expect(artefactsToFetch({ ...pending, states: lost, keepsSpecifications: true }).map(({ name }) => name)).toContain('kubelet');
   });
 
   test('are not sent again once they are installed', () => {
