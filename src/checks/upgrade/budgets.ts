@@ -13,9 +13,13 @@ export const budgets: UpgradeCheck = {
   probe: `${HELD_PODS}s_held`,
   ofDrains: true,
   run({ drained, told }) {
-    const held = heldPods(told).filter(({ node }) => drained.includes(node));
+    const all = heldPods(told);
+    const living = groupBy(all, ({ budget }) => budget);
+    const held = all.filter(({ node }) => drained.includes(node));
     return [...groupBy(held, ({ budget }) => budget)].map(([budget, pods]) => {
-      const { wanted, healthy, counted } = pods[0]!;
+      const { wanted, healthy, counted: expected } = pods[0]!;
+      // A budget with a number of pods counts those too that have ended. Where all others are healthy, none is to come.
+      const counted = living.get(budget)!.length === healthy ? Math.min(healthy, expected) : expected;
       const stay = `${several(
         pods.map(({ pod, node }) => `${pod} on ${node}`),
         'pods',

@@ -1,7 +1,7 @@
 import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
 import { DENIED, EXEMPT, imageWithheld, NEVER_PULLED, PULLS, UNANSWERED } from './trial.ts';
-import { failing, notTried, verdict, warning, type VerifyCheck } from './verify.ts';
+import { failing, notTried, verdict, warning, type VerifyCheck, type VerifyFinding } from './verify.ts';
 
 /** What a pod that does not start says, and what it points to. */
 const signs: readonly (readonly [RegExp, string])[] = [
@@ -10,8 +10,26 @@ const signs: readonly (readonly [RegExp, string])[] = [
     /cni|network plugin|failed to set up(?: pod)? network/i,
     'the pod network cannot be set up: look at flanneld and /etc/cni/net.d on the host; slipway repair puts back what was deleted',
   ],
-  [/OutOfpods|Outof/, 'the node is full'],
   [/does not run/, 'look at what the units check says'],
+];
+
+function findingOf(node: string, problem: string): VerifyFinding {
+  // Nothing is wrong with it, and a pod that would get in takes the place of somebody's.
+  if (/OutOfpods/.test(problem))
+    return warning(node, 'it has as many pods as its kubelet takes, so none was tried there', {
+      hint: 'more nodes make room, or the kubelet’s flag max-pods',
+    });
+  const hint = signs.find(([pattern]) => pattern.test(problem))?.[1] ?? 'the kubelet says why: journalctl -u kubelet on the host';
+  return failing(node, `no pod starts: ${problem}`, { hint });
+}
+
+/** Why there is no trial, by what kubectl has said. */
+const refusals: readonly (readonly [RegExp, string])[] = [
+  [DENIED, EXEMPT],
+  [
+    /failed calling webhook/,
+    'that admission webhook does not answer, and lets no pod in meanwhile: mend its backend, or delete its configuration',
+  ],
 ];
 
 export const pods: VerifyCheck = {
@@ -27,18 +45,11 @@ export const pods: VerifyCheck = {
       return verdict([warning([], `${PULLS}, so all checks that need the trial are left out`, { hint })], { message: '' });
     }
     if (trial.observer === undefined) {
-      const hint = DENIED.test(trial.evidence ?? '') ? EXEMPT : 'look at what the checks of the API server and etcd say';
+      const hint =
+        refusals.find(([pattern]) => pattern.test(trial.evidence ?? ''))?.[1] ?? 'look at what the checks of the API server and etcd say';
       return verdict([failing([], trial.problem ?? 'there is no trial', { hint, evidence: trial.evidence })], { message: '' });
     }
-    const findings = Object.entries(trial.pods).flatMap(([node, { problem }]) =>
-      problem === undefined
-        ? []
-        : [
-            failing(node, `no pod starts: ${problem}`, {
-              hint: signs.find(([pattern]) => pattern.test(problem))?.[1] ?? 'the kubelet says why: journalctl -u kubelet on the host',
-            }),
-          ],
-    );
+    const findings = Object.entries(trial.pods).flatMap(([node, { problem }]) => (problem === undefined ? [] : [findingOf(node, problem)]));
     return verdict(findings, { message: `on ${Object.keys(trial.pods).length} of ${count(Object.keys(trial.pods).length, 'node')}` });
   },
 };

@@ -70,8 +70,10 @@ export async function tryOut(
   if (alwaysPulls(context)) return { ...last, problem: PULLS };
   // An API server that hangs costs minutes.
   const silence = ({ name }: Host): number => (nodesFrom(context.states[name]) === undefined ? 1 : 0);
-  for (const observer of controlPlanes(context.cluster).toSorted((a, b) => silence(a) - silence(b))) {
-    last = await tryFrom(context, { checks, namespace, observer });
+  const observers = controlPlanes(context.cluster).toSorted((a, b) => silence(a) - silence(b));
+  for (const [i, observer] of observers.entries()) {
+    // That of the attempt before is still being deleted.
+    last = await tryFrom(context, { checks, namespace: i === 0 ? namespace : `${namespace}-${i}`, observer });
     if (last.observer !== undefined || context.stop.aborted) return last;
   }
   return last;

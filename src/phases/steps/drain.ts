@@ -27,18 +27,32 @@ export function drainScript({ node, force, timeout, kubelet, leaving }: DrainOpt
     ...(force ? ['--force', '--disable-eviction'] : []),
     // Such pods are deleted with their node, or when its kubelet is back.
     ...(kubelet ? [] : ['--skip-wait-for-delete-timeout=1']),
+    // A finalizer may keep a pod for ever that has ended.
+    ...(kubelet && force ? ['--skip-wait-for-delete-timeout=30'] : []),
     // That counts from the end of their grace period, which a node that may come back leaves them. Never 0: a StatefulSet would start another at once.
     ...(!kubelet && (force || leaving) ? ['--grace-period=1'] : []),
   ];
   return (
     HELD_PODS +
-    scriptOf('phases/drain', { KUBECTL, NODE: node, FLAGS: flags, KUBELET: kubelet ? 'yes' : '', HELD, ALONE, ENDING, AWAITED, FAILED })
+    scriptOf('phases/drain', {
+      KUBECTL,
+      NODE: node,
+      FLAGS: flags,
+      KUBELET: kubelet ? 'yes' : '',
+      HELD,
+      ALONE,
+      ENDING,
+      AWAITED,
+      KEPT,
+      FAILED,
+    })
   );
 }
 
 const HELD = 'may not be evicted: the disruption budget';
 const ALONE = 'has no controller that would start it again elsewhere';
 const ENDING = 'was told to end by';
+const KEPT = 'has ended, and is kept by its finalizers:';
 const AWAITED = 'may still run on a node that is not ready, and has time to end until';
 /** The API server's own words, which kubectl has behind the pod and its namespace. */
 const DOUBLED = 'has more than one PodDisruptionBudget';
@@ -58,11 +72,13 @@ export function explainDrain(evidence: string): { evidence: string; hint: string
     ...(some(HELD) ? ['let the budgets allow it (more replicas, or another budget)'] : []),
     ...(some(ALONE) ? ['delete the pods that have no controller'] : []),
     ...(some(ENDING) ? ['give them longer (--timeout; of an upgrade, --drain-timeout)'] : []),
+    ...(some(KEPT) ? ['take those finalizers off, if nobody is left who would'] : []),
     ...(some(AWAITED) ? ['wait until their time is over'] : []),
   ];
   const forced = [
     ...(some(AWAITED) ? ['leaves them a second to end'] : []),
-    ...([DOUBLED, HELD, ALONE, AWAITED].some(some) ? ['deletes what has no controller', 'asks no budget'] : []),
+    ...(some(KEPT) ? ['waits only half a minute for a pod whose time is over'] : []),
+    ...([DOUBLED, HELD, ALONE, AWAITED, KEPT].some(some) ? ['deletes what has no controller', 'asks no budget'] : []),
   ];
   const force = forced.length > 0 ? `, or add --force, which ${list(forced)}` : '';
   return {

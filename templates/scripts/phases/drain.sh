@@ -2,10 +2,10 @@
 # a budget do not name it.
 #
 # Stands behind view/held-pods.sh. NODE is its name, and FLAGS are kubectl's. KUBELET is empty where nobody says that a pod has ended.
-# HELD, ALONE, ENDING, AWAITED and FAILED are the words by which what is left is known again.
+# HELD, ALONE, ENDING, AWAITED, KEPT and FAILED are the words by which what is left is known again.
 
-# A line for each pod: its name, phase, the kind of its controller or -, and until when it should have ended.
-s_of_pods='{{range .items}}{{.metadata.namespace}}/{{.metadata.name}} {{.status.phase}} {{$o := "-"}}{{range .metadata.ownerReferences}}{{if .controller}}{{$o = .kind}}{{end}}{{end}}{{$o}}{{with .metadata.deletionTimestamp}} {{.}}{{end}}{{"\n"}}{{end}}'
+# A line for each pod: its name, phase, the kind of its controller or -, until when it should have ended, and then its finalizers.
+s_of_pods='{{range .items}}{{.metadata.namespace}}/{{.metadata.name}} {{.status.phase}} {{$o := "-"}}{{range .metadata.ownerReferences}}{{if .controller}}{{$o = .kind}}{{end}}{{end}}{{$o}}{{if .metadata.deletionTimestamp}} {{.metadata.deletionTimestamp}}{{range .metadata.finalizers}} {{.}}{{end}}{{end}}{{"\n"}}{{end}}'
 s_on_node="--field-selector=spec.nodeName=$NODE"
 s_budgets() {
   s_held "$s_on_node" |
@@ -13,9 +13,9 @@ s_budgets() {
 }
 s_rest() {
   s_get pods -A "$s_on_node" -o go-template="$s_of_pods" |
-  while read -r s_pod s_phase s_owner s_until; do
-    case $s_phase in Succeeded | Failed) continue ;; esac
+  while read -r s_pod s_phase s_owner s_until s_finalizers; do
     case $s_owner in DaemonSet) continue ;; esac
+    case $s_phase in Succeeded | Failed) [ -z "$s_finalizers" ] || echo "$s_pod $KEPT $s_finalizers"; continue ;; esac
     if [ -z "$s_until" ]; then [ "$s_owner" != - ] || echo "$s_pod $ALONE"
     elif [ -n "$KUBELET" ]; then echo "$s_pod $ENDING $s_until, and is still there"
     elif [ "$(date -d "$s_until" +%s)" -ge "$(date +%s)" ]; then echo "$s_pod $AWAITED $s_until"; fi

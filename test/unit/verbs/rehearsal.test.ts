@@ -39,6 +39,8 @@ describe('the rehearsal of an upgrade', () => {
 
   test.each([
     ['UPGRADE_BUDGETS', '@check budgets\nw-1 default/web-1 web 2 2 2\nw-2 default/web-2 web 2 2 2\n'],
+    // The other pod that it counts was evicted long ago.
+    ['UPGRADE_BUDGETS', '@check budgets\nw-1 default/web-1 web 1 1 2\n'],
     ['UPGRADE_LONE_PODS', '@check lone-pods\nalone w-1 default/alone\n'],
     ['UPGRADE_WEBHOOKS', '@check webhooks\nwebhook policy/gate gate deployments,pods,\n'],
     ['UPGRADE_MEMBERS', `@check members\n[{"endpoint":"https://${address}:2379","health":false}]\n`],
@@ -158,7 +160,8 @@ describe('the rehearsal of an upgrade', () => {
   });
 
   test('tells of a budget that lets no pod go before another one is healthy, and of questions without an answer', async () => {
-    const printed = '@check budgets\nw-1 default/web-1 web 1 1 2\n@check lone-pods\n@failed connection refused\n';
+    const printed =
+      '@check budgets\nw-1 default/web-1 web 1 1 2\n- default/web-2 web 1 1 2\n@check lone-pods\n@failed connection refused\n';
     expect(await rehearsed(printed)).toEqual({
       refused: [],
       told: [
