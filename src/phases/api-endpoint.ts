@@ -19,7 +19,7 @@ import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired, type StepId } from '../engine/step.ts';
 import { SERVER_STATES } from '../view/endpoint-servers.ts';
 import { isBare, plannedHosts, wasRead, type Context } from './context/context.ts';
-import { memberLists } from './control-plane.ts';
+import { countsAsRead, memberLists } from './control-plane.ts';
 import { recordedOf } from './steps/drift.ts';
 import { install, type Installation } from './steps/install.ts';
 import { observerOf } from './nodes.ts';
@@ -113,13 +113,10 @@ export function endpointLists(context: Context, { hosts, changed }: { hosts: rea
 
 /** etcd's members stand in flanneld's unit: nodes have their turns for it, and their gates, with what they have. */
 function storeLists(context: Context): Desired[] {
-  const stores = install(context, flanneld).map(({ inputs, ...rest }) => ({ ...rest, inputs: inputs.filter(isRendered) }));
+  const stores = install(context, flanneld).map(({ inputs, ...rest }) => ({ ...rest, inputs: inputs.filter(countsAsRead) }));
   const gates = ready.plan(context).filter(({ action }) => action.kind === 'wait');
   return [...stores.flatMap(rolledOut(context)), ...gates].map(onItsOwn);
 }
-
-/** A unit that has started counts as running with all of these. */
-const isRendered = ({ action }: Desired): boolean => action.kind === 'file' && 'text' in action.content;
 
 const isList = ({ action }: Desired): boolean => action.kind === 'file' && action.path === CONFIG;
 

@@ -24,14 +24,16 @@ export const controlPlane: Phase<Context> = {
  * the business of apply.
  */
 export function memberLists(context: Context): Desired[] {
-  const isOwnFile = ({ action }: Desired): boolean =>
-    action.kind === 'file' && !('ref' in action.content && /^(certificate|key):/.test(action.content.ref));
   return install(context, kubeApiserver)
     .filter(({ host }) => !isEtcdMember(host) && isLoaded(context, host, API_SERVER))
-    .map(({ inputs, ...rest }) => ({ ...rest, inputs: inputs.filter(isOwnFile) }))
+    .map(({ inputs, ...rest }) => ({ ...rest, inputs: inputs.filter(countsAsRead) }))
     .map(oncePromoted(context))
     .flatMap(rolledOut(context));
 }
+
+/** A unit that has started counts as running with all of these, authorities too. Where certificates are kept, it counts with those that it has. */
+export const countsAsRead = ({ action }: Desired): boolean =>
+  action.kind === 'file' && !('ref' in action.content && /^(certificate|key):/.test(action.content.ref));
 
 const API_SERVER = 'kube-apiserver.service';
 

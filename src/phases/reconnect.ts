@@ -12,7 +12,7 @@ import { lostBy } from '../view/daemon-files.ts';
 import { LOOSE_PODS, LOOSE_PODS_PROBE, loosePods } from '../view/loose-pods.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { nodeOf } from './context/known-nodes.ts';
-import { nodesOfOtherBackends } from './context/backends.ts';
+import { hasOtherBackend } from './context/backends.ts';
 import { observerOf } from './nodes.ts';
 import { untilRunning } from './rollout/turn.ts';
 import { installOn } from './steps/install.ts';
@@ -62,8 +62,9 @@ function isUnrouted({ facts }: Context, host: Host, link: string): boolean {
 function lostRoutes(context: Context, host: Host): string[] {
   const link = flannelLinks[context.cluster.network.flannel.backend];
   if (link === undefined || !isUnrouted(context, host, link) || stateOf(context, host).units[FLANNELD]?.active !== 'active') return [];
-  const hasPeer = context.cluster.hosts.some((other) => other.name !== host.name && nodeOf(context, other)?.ready === 'True');
-  return hasPeer && nodesOfOtherBackends(context).length === 0 ? [`the routes of ${link}`] : [];
+  const isPeer = (other: Host): boolean =>
+    other.name !== host.name && nodeOf(context, other)?.ready === 'True' && !hasOtherBackend(context, other);
+  return !hasOtherBackend(context, host) && context.cluster.hosts.some(isPeer) ? [`the routes of ${link}`] : [];
 }
 
 interface Restart {

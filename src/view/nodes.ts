@@ -1,3 +1,4 @@
+import { groupBy } from '../base/group.ts';
 import { once } from '../base/once.ts';
 import { controlPlanes, isControlPlane, KUBECTL } from '../components/topology.ts';
 import { parseNetwork } from '../config/addresses.ts';
@@ -60,11 +61,7 @@ export const CORDONED = 'slipway.dev/cordoned';
 
 const print = (what: string): string => `${what}{{"\\n"}}`;
 
-/**
- * Shell text that prints a line for each thing that the API has of a node: what it is, the node's name, and the thing. What a node writes there as it
- * likes is encoded as in a URL: it is one word then, and no line about another node.
- */
-export const PRINT_NODES = `${KUBECTL} get nodes --request-timeout=5s -o go-template='{{range .items}}{{$n := .metadata.name}}${[
+const GET_NODES = `${KUBECTL} get nodes --request-timeout=5s -o go-template='{{range .items}}{{$n := .metadata.name}}${[
   `{{range $k, $v := .metadata.labels}}${print('label {{$n}} {{$k}}={{$v}}')}{{end}}`,
   `{{range .spec.taints}}${print('taint {{$n}} {{.key}}={{with .value}}{{.}}{{end}}:{{.effect}}')}{{end}}`,
   `{{range .status.conditions}}{{if eq .type "Ready"}}${print('ready {{$n}} {{urlquery .status}}{{if ne .status "True"}} {{urlquery .message}}{{end}}')}`,
@@ -78,6 +75,15 @@ export const PRINT_NODES = `${KUBECTL} get nodes --request-timeout=5s -o go-temp
   print('version {{$n}} {{urlquery .status.nodeInfo.kubeletVersion}}'),
 ].join('')}{{end}}'`;
 
+/** A kubelet may give its node as many labels and conditions as etcd takes, which is more than a control plane may print. */
+const BOUNDED = `awk '$1 == "ours" { print; next } ++lines[$1, $2] <= ($1 == "label" || $1 == "taint" ? 1000 : 50) { print substr($0, 1, 2000) }'`;
+
+/**
+ * Shell text that prints a line for each thing that the API has of a node: what it is, the node's name, and the thing. What a node writes there as it
+ * likes is encoded as in a URL: it is one word then, and no line about another node.
+ */
+export const PRINT_NODES = `s_nodes=$(${GET_NODES}) && printf '%s\\n' "$s_nodes" | ${BOUNDED}`;
+
 const PRINT_RECORD = `${KUBECTL} -n kube-system get configmap ${NODES_RECORD} --ignore-not-found --request-timeout=5s -o go-template='{{range $n, $keys := .data}}${print('ours {{$n}} {{printf "%q" $keys}}')}{{end}}'`;
 
 /**
@@ -89,9 +95,9 @@ export const NODES_PROBE = {
   script: `[ -f /etc/kubernetes/super-admin.conf ] || exit 0
 s_from=$(date +%s)
 printf '%s' "$(timeout 8 ${PRINT_RECORD})" | {
-  timeout 8 ${PRINT_NODES} || [ $(($(date +%s) - s_from)) -lt 5 ] || exit 0
+  timeout 8 ${GET_NODES} || [ $(($(date +%s) - s_from)) -lt 5 ] || exit 0
   grep .
-}`,
+} | ${BOUNDED}`,
 };
 
 /**
@@ -127,16 +133,12 @@ export function parseNodes(text: string): Nodes | undefined {
     return name === undefined ? [] : [{ kind: kind!, name, value: value! }];
   });
   if (lines.length === 0) return undefined;
-  const found = new Map<string, Map<string, string[]>>();
-  for (const { kind, name, value } of lines) {
-    const node = found.get(name) ?? new Map<string, string[]>();
-    found.set(name, node.set(kind, [...(node.get(kind) ?? []), value]));
-  }
   return new Map(
-    [...found].flatMap(([name, of]) => {
+    [...groupBy(lines, ({ name }) => name)].flatMap(([name, own]) => {
+      const of = groupBy(own, ({ kind }) => kind);
       // What was set on a node may be remembered longer than the node is there.
       if (domainComplaint(name) !== undefined || (of.size === 1 && of.has('ours'))) return [];
-      return [[name, nodeOf(name, (kind) => of.get(kind) ?? [])] as const];
+      return [[name, nodeOf(name, (kind) => of.get(kind)?.map(({ value }) => value) ?? [])] as const];
     }),
   );
 }

@@ -2,7 +2,7 @@ import semver from 'semver';
 import { controlPlanes, etcdMembers } from '../components/topology.ts';
 import { VAR } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
-import { versionsOf } from './running.ts';
+import { runningOn, versionsOf } from './running.ts';
 import { isVersion } from './version.ts';
 
 /** Where a member of etcd keeps snapshots of before upgrades. */
@@ -56,10 +56,16 @@ export function versionsRunning(observed: Observed): string[] {
   const told = (['kube-apiserver', 'kubelet'] as const)
     .flatMap((daemon) => versionsOf(observed, daemon))
     .toSorted((a, b) => semver.compare(a.version, b.version));
-  const planes = controlPlanes(observed.cluster).map(({ name }) => name);
-  const newest = told.findLast(({ host }) => planes.includes(host))?.version;
+  const [newest] = onControlPlanes(observed);
   return [...new Set(told.map(({ version }) => version))].filter((version) => newest === undefined || semver.lte(version, newest));
 }
+
+/** The versions of their API servers and kubelets, in descending order. */
+const onControlPlanes = (observed: Observed): string[] =>
+  controlPlanes(observed.cluster)
+    .map(({ name }) => runningOn(observed, name).versions)
+    .flatMap((versions) => [versions['kube-apiserver'] ?? [], versions.kubelet ?? []].flat())
+    .toSorted(semver.rcompare);
 
 /**
  * What the cluster had before its last upgrade, which may have been stopped; what it has, when it was taken back already. `noted`: the version of the cluster
@@ -69,7 +75,8 @@ export function versionBefore(observed: Observed, noted: string): string | undef
   const newest = versionsRunning(observed).at(-1);
   if (newest === undefined) return undefined;
   const last = snapshots(observed).findLast(({ from, to }) => (from === newest ? semver.gt(to, from) : to === newest));
-  if (last === undefined) return semver.lt(noted, newest) ? noted : undefined;
+  // The snapshots may be lost with their host. A worker does not decide where the cluster goes.
+  if (last === undefined) return [noted, ...onControlPlanes(observed)].find((version) => semver.lt(version, newest));
   // Else its last upgrade was from here, and was put back or taken back.
   return semver.lt(last.from, newest) ? last.from : newest;
 }

@@ -103,7 +103,7 @@ function versionAmong(ways: ReturnType<typeof waysFrom>, where: 'next' | 'back')
     throw new SlipwayError('nobody knows which version of Kubernetes the cluster had before', {
       code: 'NOTHING_TO_ROLL_BACK',
       category: 'refused',
-      hint: 'only what slipway upgrade did can be taken back: its snapshots in /var/lib/slipway/before-upgrade say from where it came',
+      hint: 'the snapshots of slipway upgrade in /var/lib/slipway/before-upgrade say from where it came; if they are lost with their host, write that version to the cluster file, and run this again',
     });
   const [newest] = ways.running.slice(-1);
   throw new SlipwayError(

@@ -1,6 +1,6 @@
 import type { Host } from '../../config/cluster.ts';
 import { runningOn } from '../../view/running.ts';
-import { oncePerContext, type Context } from './context.ts';
+import type { Context } from './context.ts';
 import { nodeOf } from './known-nodes.ts';
 
 /** The backend that a host's flanneld runs, as it has told the API. Its file speaks where that does not answer, or the leases are in etcd. */
@@ -8,8 +8,8 @@ export const backendOf = (context: Context, host: Host): string | undefined =>
   nodeOf(context, host)?.backend ??
   (context.states[host.name]?.units['flanneld.service']?.active === 'active' ? runningOn(context, host.name).backend : undefined);
 
-/** Nodes of the cluster file whose flanneld runs another backend than the file has. */
-export const nodesOfOtherBackends = oncePerContext((context): string[] => {
+/** Whether its flanneld runs another backend than the cluster file has. */
+export function hasOtherBackend(context: Context, host: Host): boolean {
   const { backend } = context.cluster.network.flannel;
-  return context.cluster.hosts.flatMap((host) => ((backendOf(context, host) ?? backend) === backend ? [] : [host.name]));
-});
+  return (backendOf(context, host) ?? backend) !== backend;
+}

@@ -12,7 +12,7 @@ import { waiting, type Desired, type StepId } from '../../engine/step.ts';
 import { oncePerContext, plannedHosts, type Context } from '../context/context.ts';
 import { foreignUnits } from '../foreign/units.ts';
 import { install, stepsOf, type Installation } from '../steps/install.ts';
-import { nodesOfOtherBackends } from '../context/backends.ts';
+import { hasOtherBackend } from '../context/backends.ts';
 import { observerOf } from '../nodes.ts';
 import { apiStep, drainStep, readyStep, reloadStep, savedStep, servesStep, trustStep, uncordonStep } from '../steps/step-ids.ts';
 import { isAway, isDrained } from './away.ts';
@@ -26,7 +26,7 @@ export function inBatches(context: Context): (installation: Installation) => Des
   const turns = turnsOf(context);
   return (installation) => {
     const { host, component, inputs, start } = installation;
-    if (changesAtOnce(context, component) && restarts(context, installation))
+    if (changesAtOnce(context, installation) && restarts(context, installation))
       return [...inputs, { ...start!, effect: 'pods on different nodes do not reach each other until all have the new backend' }];
     const turn = turns.get(host);
     if (!turn?.restarted.includes(component)) return stepsOf([installation]);
@@ -50,8 +50,9 @@ const KEEPS_READINESS = '1.35.0';
 
 export const nodeChange = ({ name }: Host): string => `${name}/node`;
 
-const changesAtOnce = (context: Context, component: Component): boolean =>
-  component === flanneld && nodesOfOtherBackends(context).length > 0;
+/** By what the node itself runs: what one says of its backend takes no other's turn away. */
+const changesAtOnce = (context: Context, { host, component }: Installation): boolean =>
+  component === flanneld && hasOtherBackend(context, host);
 
 /** The turn of a node: what is restarted in it, and what must be well before. */
 interface Turn {
@@ -62,9 +63,9 @@ interface Turn {
 
 /** Of the nodes on which something that serves is restarted. */
 const turnsOf = oncePerContext((context): ReadonlyMap<Host, Turn> => {
-  const components = all.filter((component) => component.rollout === 'batches' && !changesAtOnce(context, component));
+  const components = all.filter((component) => component.rollout === 'batches');
   const restarted = groupBy(
-    install(context, ...components).filter((installation) => restarts(context, installation)),
+    install(context, ...components).filter((installation) => restarts(context, installation) && !changesAtOnce(context, installation)),
     ({ host }) => host,
   );
   // The way back may be the cure of a node that is not ready, and budgets hold the pods of others while its own are missing.

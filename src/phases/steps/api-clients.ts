@@ -1,11 +1,13 @@
 import { API_ENDPOINT_UNIT, apiEndpoint } from '../../components/api-endpoint.ts';
 import { flanneld } from '../../components/flanneld.ts';
+import { kubeApiserver } from '../../components/kube-apiserver.ts';
+import { controlPlanes } from '../../components/topology.ts';
 import { waiting } from '../../engine/step.ts';
 import type { Context } from '../context/context.ts';
 import type { Installation } from './install.ts';
 import { isLoaded, nodesFirst } from '../rollout/turn.ts';
 import { observerOf } from '../nodes.ts';
-import { addonStep, apiStep, balancerStep, unitStep } from './step-ids.ts';
+import { addonStep, apiStep, balancerStep, servesStep, unitStep } from './step-ids.ts';
 
 /**
  * Starts units that talk to the API when there is one that lets them, and on a new node also the way to it: what starts before waits out its clients'
@@ -14,9 +16,12 @@ import { addonStep, apiStep, balancerStep, unitStep } from './step-ids.ts';
 export function startedWithApi(context: Context, installations: readonly Installation[]): Installation[] {
   const observer = observerOf(context);
   const withApi = observer !== undefined && !nodesFirst(context);
+  // Also what has no turn, because it does not run yet, may be no newer than any API server.
+  const newer = withApi && context.upgrading ? controlPlanes(context.cluster).map((server) => servesStep(server, kubeApiserver)) : [];
   return installations.map(({ host, component, start, ...rest }) => {
     const after = [
       ...(withApi ? [apiStep(observer), balancerStep(observer)] : []),
+      ...newer,
       // Others have their permissions from Kubernetes.
       ...(withApi && component === flanneld ? [addonStep(observer, 'access')] : []),
       ...(isLoaded(context, host, API_ENDPOINT_UNIT) ? [] : [unitStep(host, apiEndpoint)]),

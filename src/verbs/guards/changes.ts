@@ -5,7 +5,7 @@ import { apiNames, controlPlanes, isControlPlane, isEtcdMember, isNode, isServer
 import type { Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
-import { backendOf, nodesOfOtherBackends } from '../../phases/context/backends.ts';
+import { backendOf, hasOtherBackend } from '../../phases/context/backends.ts';
 import { afterwards, memberOf } from '../../phases/remove/removal.ts';
 import { changesMinor } from '../../phases/rollout/away.ts';
 import { isLoaded } from '../../phases/rollout/turn.ts';
@@ -79,7 +79,7 @@ function versionChanges(context: Context): SlipwayError[] {
       code: 'VERSION_FIXED',
       category: 'refused',
       where: hosts.length === 1 ? { host: hosts[0]! } : {},
-      hint: context.restoring && knownMembers(context) === undefined ? WITHOUT_ETCD : wayOut({ version, wanted, mixed }),
+      hint: (context.restoring && knownMembers(context) === undefined ? wayOutWithoutEtcd : wayOut)({ version, wanted, mixed }),
     });
   });
 }
@@ -111,7 +111,21 @@ export const versionHint = (context: Context): string | undefined => versionChan
 export const WITHOUT_ETCD =
   'while etcd does not answer, no upgrade can go on or back: if it cannot be mended, slipway reset gives the hosts back and deletes its data; then restore the backup';
 
-function wayOut({ version, wanted, mixed }: { version: string; wanted: string; mixed: boolean }): string {
+interface Mismatch {
+  /** What runs. */
+  version: string;
+  wanted: string;
+  /** More than one version runs. */
+  mixed: boolean;
+}
+
+/** A backup fits every patch of its minor. */
+const wayOutWithoutEtcd = ({ version, wanted, mixed }: Mismatch): string =>
+  mixed || semver.minor(version) !== semver.minor(wanted)
+    ? WITHOUT_ETCD
+    : `write version: ${version} to the cluster file, and restore again: a backup fits every patch of its minor`;
+
+function wayOut({ version, wanted, mixed }: Mismatch): string {
   if (semver.gt(wanted, version))
     return `slipway upgrade --to ${wanted} takes the cluster there; to leave it as it is, write version: ${version} to the cluster file`;
   if (mixed)
@@ -238,7 +252,7 @@ function endpointChanges(context: Context): SlipwayError[] {
 function backendChanges(context: Context): SlipwayError[] {
   const { cluster } = context;
   const { backend } = cluster.network.flannel;
-  const changing = nodesOfOtherBackends(context);
+  const changing = cluster.hosts.filter((host) => hasOtherBackend(context, host)).map(({ name }) => name);
   if (changing.length === 0) return [];
   const planned = plannedHosts(context);
   const left = cluster.hosts.filter((host) => isNode(host) && !planned.includes(host)).map(({ name }) => name);

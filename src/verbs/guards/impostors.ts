@@ -90,9 +90,11 @@ function ownerComplaint(context: Context, host: Host): string | undefined {
   const owner = byKnownName(context).get(name)?.find(isOther);
   if (owner) return wasRead(context, owner) ? undefined : `${name} is that of ${owner.address}, and it is ${address} that says so`;
   // Addresses may have been handed on from one host to the next.
-  if (claiming(was)) return undefined;
+  if (claiming(was) || context.cluster.hosts.some((one) => one.named && one.name === was)) return undefined;
   const nodes = registeredNodes(context);
-  return was !== undefined && nodes?.has(was) && nodes.has(name) ? `${name} is that of another node: ${address} is ${was}` : undefined;
+  if (was === undefined || !nodes?.has(was)) return undefined;
+  // Under a new name it would be removed, or admitted, while its node stays what it is.
+  return `${name} is ${nodes.has(name) ? 'that of another node' : 'not that of its node'}: ${address} is ${was}`;
 }
 
 /** A host that calls itself as another one is reached was not given that name. */

@@ -1,5 +1,5 @@
 import { SlipwayError } from '../../base/errors.ts';
-import { list } from '../../base/words.ts';
+import { list, several } from '../../base/words.ts';
 import { API_PORT, controlPlanes, isControlPlane, isEtcdMember, isServer, leasesInEtcd } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { LOCAL_BACKUPS } from '../../config/schema.ts';
@@ -24,22 +24,27 @@ export function refuseLast(cluster: Cluster, names: readonly string[]): void {
 
 /** Where the endpoint of the API is one control plane itself, all nodes would lose the API with it. Throws REMOVE_UNSAFE (refused). */
 export function refuseEndpoint(context: Context): void {
-  const host = plannedHosts(context).find((one) => isControlPlane(one) && wasRead(context, one) && isEndpoint(context, one));
-  if (host === undefined) return;
-  throw new SlipwayError(`nodes reach the API at ${host.name} alone`, {
-    code: 'REMOVE_UNSAFE',
-    category: 'refused',
-    where: { host: host.name },
-    hint: 'write another spec.api.endpoint to the cluster file, such as node-local, and run slipway apply first',
-  });
+  for (const host of plannedHosts(context).filter((one) => isControlPlane(one) && wasRead(context, one))) {
+    const users = usersOf(context, host);
+    if (users !== 'all' && users.length === 0) continue;
+    throw new SlipwayError(`nodes reach the API at ${host.name} alone${users === 'all' ? '' : `: ${several(users)}`}`, {
+      code: 'REMOVE_UNSAFE',
+      category: 'refused',
+      where: { host: host.name },
+      hint:
+        users === 'all'
+          ? 'write another spec.api.endpoint to the cluster file, such as node-local, and run slipway apply first'
+          : 'slipway apply gives them the endpoint of the cluster file; a node that still says so afterwards must be removed first',
+    });
+  }
 }
 
-/** By the cluster file, where another port is a load balancer of the user's; or still, by the kubelets that were read. */
-function isEndpoint(context: Context, { name, address, privateAddress }: Host): boolean {
+/** Who has it as the endpoint: all by the cluster file, where another port is a load balancer of the user's; or some still, by the kubelets that were read. */
+function usersOf(context: Context, { name, address, privateAddress }: Host): 'all' | string[] {
   const { api, hosts } = (context.asked ?? context).cluster;
   const own = [name, privateAddress, ...(address.startsWith('127.') ? [] : [address])];
-  if (api.endpoint !== 'node-local' && own.includes(api.endpoint.host)) return api.endpoint.port === API_PORT;
-  return hosts.some((other) => other.name !== name && own.includes(runningOn(context, other.name).endpoint ?? ''));
+  if (api.endpoint !== 'node-local' && own.includes(api.endpoint.host)) return api.endpoint.port === API_PORT ? 'all' : [];
+  return hosts.map((other) => other.name).filter((other) => other !== name && own.includes(runningOn(context, other).endpoint ?? ''));
 }
 
 /** A dead host cannot be asked what the cluster file leaves to it; taken by its address, nothing of it would be removed. Throws REMOVE_UNSAFE (refused). */

@@ -190,7 +190,7 @@ export function refuseUnsafeRollback(context: Context, { emit }: Pick<OpenCluste
  */
 export function refuseUnknownVersions(context: Context): void {
   for (const daemon of ['kube-apiserver', 'kubelet'] as const)
-    for (const { version } of versionsOf(context, daemon)) componentVersions(version);
+    for (const { version, host } of versionsOf(context, daemon)) componentVersions(version, { host });
 }
 
 /** The same for a removal, which needs no version unless it starts something anew on a host that stays. */

@@ -380,6 +380,12 @@ What serves is changed in turns, each when all before it serve again:
     );
   });
 
+  test('keep their turns when one says that it has another backend', () => {
+    const context = telling(nodes('  network: { flannel: { mtu: 1300 } }'), ['cp-1', NODES_PROBE], (told) => `${told}\nbackend w-2 x`);
+    const restarts = makePlan(apply, context, context.states).steps.filter(({ id }) => id.endsWith('/flanneld/unit'));
+    expect(restarts.map(({ change }) => change)).toEqual(['cp-1/node', 'w-1/node', undefined]);
+  });
+
   test.each([
     ['etcd', true],
     ['kubernetes', false],

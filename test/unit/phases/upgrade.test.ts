@@ -10,6 +10,7 @@ import { isSlipwayError } from '../../../src/base/errors.ts';
 import type { Host } from '../../../src/config/cluster.ts';
 import { neverBegun, waitsFor } from '../../../src/engine/order.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
+import { emptyState } from '../../../src/engine/state.ts';
 import type { ScriptAction, Step } from '../../../src/engine/step.ts';
 import { refuseChanges } from '../../../src/verbs/guards/changes.ts';
 import { ladder, nextVersion, refuseUnsafeRollback, refuseUnsafeVersions, waysFrom } from '../../../src/verbs/guards/versions.ts';
@@ -65,6 +66,17 @@ describe('an upgrade', () => {
     ];
     expect(chain.filter((id, i) => i > 0 && !isBehind(steps, id, chain[i - 1]!))).toEqual([]);
     expect(steps.find(({ id }) => id === 'w-1/kubelet/unit')?.effect).toBe('pods move to other nodes first');
+  });
+
+  test.each([[['worker']], [['control-plane']]] as const)('starts a new %s as a node when all API servers have the version', (roles) => {
+    const context = going('1.35.4', '1.36.3', '', (cluster) => ({
+      ...cluster,
+      hosts: cluster.hosts.map((host, i) => ({ ...host, roles: [host.roles, ['control-plane'] as const, roles][i]! })),
+    }));
+    const planned = stepsOf({ ...context, states: { ...context.states, 'w-2': emptyState } });
+    expect(neverBegun(planned)).toEqual([]);
+    for (const unit of ['w-2/kubelet/unit', 'w-2/kube-proxy/unit'])
+      expect(['cp-1', 'w-1'].filter((server) => !isBehind(planned, unit, `${server}/kube-apiserver/serves`))).toEqual([]);
   });
 
   test('to another minor of etcd has ended that change before anything of the API server is replaced', () => {
@@ -276,6 +288,12 @@ describe('what a cluster had before', () => {
       rmSync(directory, { recursive: true });
       expect(told.trim()).toBe(saved);
     });
+  });
+
+  test('is told by the kubelets of control planes where the snapshots are lost on the way back', () => {
+    const back = (host: string): Context =>
+      telling(runs('1.37.2', ''), [host, RUNNING_PROBE], (told) => told.replace('kubelet 1.37.2', 'kubelet 1.36.3'));
+    expect([versionBefore(back('cp-1'), '1.37.2'), versionBefore(back('w-1'), '1.37.2')]).toEqual(['1.36.3', undefined]);
   });
 
   test('is in the cluster file until an upgrade ends', () => {

@@ -73,6 +73,9 @@ describe('what a running cluster cannot change', () => {
   test('a restore on hosts of another version is not sent to an upgrade that needs etcd', () => {
     const context = { ...contextOf('  kubernetes: { version: 1.36.3 }'), restoring: true };
     expect(refusals(running(context))).toEqual([expect.stringMatching(/^VERSION_FIXED .* -> while etcd does not answer, .*slipway reset/)]);
+    expect(refusals(running(context, (text) => text.replaceAll(VERSION, '1.36.8')))).toEqual([
+      expect.stringContaining('-> write version: 1.36.8 to the cluster file, and restore again'),
+    ]);
   });
 
   test('a node that lags behind the API servers may catch up while none of them answers; without them the nodes are the cluster', () => {

@@ -154,6 +154,11 @@ describe('what the state directory knows of hosts', () => {
     expect(refusal(claiming('w-7'))).toBe('HOST_NAME_INVALID w-7: its name w-7 is that of another node: w-1.example is w-1');
   });
 
+  test('and lets none be removed or admitted under a new name while its node stays', () => {
+    expect(refusal(claiming('ghost'))).toBe('HOST_NAME_INVALID ghost: its name ghost is not that of its node: w-1.example is w-1');
+    expect(() => refuseNamesOfOthers(claiming('ghost'))).toThrow('w-1.example is w-1');
+  });
+
   test('by its certificate, where no name was noted yet', () => {
     const context = claiming('w-2');
     const all = context.cluster.hosts.with(2, { ...context.cluster.hosts[2]!, privateAddress: '10.0.0.22', located: true });

@@ -14,7 +14,7 @@ const leaving = (written: string, used: string) => (): void =>
 
 test('a control plane that is the endpoint of the API stays until the nodes have another', () => {
   expect(leaving('{ host: 10.0.0.11 }', '10.0.0.11')).toThrow('nodes reach the API at cp-1 alone');
-  expect(leaving('node-local', '10.0.0.11')).toThrow('nodes reach the API at cp-1 alone');
+  expect(leaving('node-local', '10.0.0.11')).toThrow('nodes reach the API at cp-1 alone: w-1');
   expect(leaving('node-local', '127.0.0.1')).not.toThrow();
 });
 

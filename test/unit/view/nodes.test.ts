@@ -1,5 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
-import { hasSettings, linesOf, parseNodes } from '../../../src/view/nodes.ts';
+import { execa } from 'execa';
+import { KUBECTL } from '../../../src/components/topology.ts';
+import { hasSettings, linesOf, parseNodes, PRINT_NODES } from '../../../src/view/nodes.ts';
 
 /** As kubectl prints it of a node whose kubelet writes lines about w-2 wherever it may write. */
 const HOSTILE = `label w-1 disk=ssd
@@ -49,4 +51,12 @@ describe('nodes', () => {
     for (const line of lines)
       expect(hasSettings(node([...lines.filter((other) => other !== line), 'cordoned w-1 yes']), settings)).toBe(false);
   });
+});
+
+test('a control plane prints only so much of what a node has written, and all of the others', async () => {
+  const kubectl = `kubectl() { seq -f 'label w-1 a%.0f=' 100000; seq -f 'trouble w-1 T%.0f yes' 100; printf 'ready w-1 False %099999d\\nready w-2 True\\n' 0; }`;
+  const { stdout } = await execa('sh', { input: `${kubectl}\n${PRINT_NODES.replace(KUBECTL, 'kubectl')}` });
+  const found = parseNodes(stdout)!;
+  const { labels, troubles, why } = found.get('w-1')!;
+  expect([labels.length, troubles.length, why.length < 2000, found.get('w-2')!.ready]).toEqual([1000, 50, true, 'True']);
 });
