@@ -54,10 +54,13 @@ const VIRTUAL_ADDRESS = `ip address add 192.0.2.99/32 dev lo
 setsid sh -c 'trap "ip address delete 192.0.2.99/32 dev lo; exit" TERM; while :; do sleep 1; done' >/dev/null 2>&1 </dev/null &
 echo $! >"$(find /sys/fs/cgroup -depth -type d -path '*kubepods*/*pod*' | head -n 1)/cgroup.procs"`;
 
-/** A container of somebody else in our containerd, as of a Docker that came later. */
+/**
+ * A container of somebody else in our containerd, as of a Docker that came later. Without --local, ctr ends before the archive is written: one time in five on a
+ * busy machine.
+ */
 const GUEST = `set -e; PATH=$PATH:/opt/slipway/bin
 image=$(ctr -n k8s.io images ls -q | grep '/pause:')
-ctr -n k8s.io images export - $image | ctr -n moby images import - && ctr -n moby run --detach --null-io $image guest`;
+ctr -n k8s.io images export --local - $image | ctr -n moby images import --local - && ctr -n moby run --detach --null-io $image guest`;
 
 /** A pod of a cluster in a container, as kind makes them: starts it, and tells whether it still runs. */
 const NESTED = '/sys/fs/cgroup/$(test -e /sys/fs/cgroup/cgroup.controllers || echo pids)/docker-1/kubepods';
