@@ -1,9 +1,13 @@
+import { X509Certificate } from 'node:crypto';
 import { Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from 'yaml';
 import { bug, SlipwayError } from '../base/errors.ts';
 import { sh } from '../base/quote.ts';
 
 /** Whose a kubeconfig is when nobody is named. */
 export const DEFAULT_USER = 'admin';
+
+/** kubectl reads YAML 1.1, where a namespace `no` needs quotes. */
+const FOR_KUBECTL = { compat: 'yaml-1.1' };
 
 export interface KubeconfigServer {
   name: string;
@@ -30,7 +34,7 @@ export function operatorKubeconfig({ cluster, servers, user, certificate, key, a
   // Two clusters merged into one file must not share a user.
   const qualifiedUser = `${cluster}-${user}`;
   const contextOf = (name: string): string => (user === DEFAULT_USER ? name : `${user}@${name}`);
-  const document = new Document({
+  const config = {
     apiVersion: 'v1',
     kind: 'Config',
     clusters: servers.map(({ url, tlsName }, i) => ({
@@ -45,8 +49,8 @@ export function operatorKubeconfig({ cluster, servers, user, certificate, key, a
     contexts: names.map((name) => ({ name: contextOf(name), context: { cluster: name, user: qualifiedUser } })),
     'current-context': contextOf(names[0]!),
     preferences: {},
-  });
-  return document.toString({ lineWidth: 0 });
+  };
+  return new Document(config, FOR_KUBECTL).toString({ lineWidth: 0 });
 }
 
 const LISTS = ['clusters', 'users', 'contexts'] as const;
@@ -60,13 +64,14 @@ const OWN_FIELDS = ['namespace', 'proxy-url', 'disable-compression', 'extensions
  * KUBECONFIG_NAME_TAKEN (refused); `file` is for the message.
  */
 export function mergeKubeconfig(text: string, addition: string, file: string): string {
-  const document = parseDocument(text);
+  const document = parseDocument(text, FOR_KUBECTL);
   if (document.contents === null) return addition;
   const added = parseDocument<YAMLMap>(addition);
   const lists = LISTS.map((key) => (isMap(document.contents) ? (document.get(key) ?? document.createNode([])) : undefined));
   if (document.errors.length > 0 || !lists.every(isListOfEntries)) throw notKubeconfig(file, document.errors[0]);
+  if (!isKubeconfig(document)) throw notKubeconfig(file, undefined);
+  refuseTakenNames(text, addition, file);
   const before = entriesOf(document, file);
-  refuseTakenNames(before, entriesOf(added, file), file);
   LISTS.forEach((key, i) => {
     const list = lists[i] as YAMLSeq<YAMLMap>;
     const entries = (added.get(key) as YAMLSeq<YAMLMap>).items;
@@ -86,7 +91,9 @@ export function mergeKubeconfig(text: string, addition: string, file: string): s
 
 /** Refuses a file that is to be handed to `user` and has credentials of others. Throws KUBECONFIG_SHARED (refused), KUBECONFIG_INVALID (usage). */
 export function refuseOtherUsers(text: string, user: string, file: string): void {
-  const others = [...entriesOf(parseDocument(text), file).users.keys()].map(String).filter((name) => !name.endsWith(`-${user}`));
+  const others = [...entriesOf(parseDocument(text), file).users].flatMap(([name, entry]) =>
+    ownerOf(entry) === user ? [] : [String(name)],
+  );
   if (others.length === 0) return;
   throw new SlipwayError(`${file} has the credentials of ${others.join(', ')}, which ${user} would get with it`, {
     code: 'KUBECONFIG_SHARED',
@@ -94,6 +101,21 @@ export function refuseOtherUsers(text: string, user: string, file: string): void
     where: { file },
     hint: 'name another file with --out; or add --merge, if the file stays with you',
   });
+}
+
+/** Whom the certificate of a user's entry names; the entry's own name cannot tell `gitlab-ci` of a cluster from `ci`. */
+function ownerOf({ 'client-certificate-data': data }: Fields): unknown {
+  try {
+    return new X509Certificate(Buffer.from(String(data), 'base64')).toLegacyObject().subject.CN;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Any other YAML would take the lists too, and our key with them. */
+function isKubeconfig(document: Document): boolean {
+  if (document.has('kind')) return document.get('kind') === 'Config';
+  return (document.contents as YAMLMap).items.length === 0 || [...LISTS, 'current-context'].some((key) => document.has(key));
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -116,9 +138,10 @@ function entriesOf(document: Document, file: string): Entries {
 
 /**
  * An entry is another cluster's when all that it leads to has other servers and other authorities. One of them alone says nothing: a cluster moves, has its
- * authority replaced, or is installed anew where it was.
+ * authority replaced, or is installed anew where it was. Throws as mergeKubeconfig.
  */
-function refuseTakenNames(before: Entries, added: Entries, file: string): void {
+export function refuseTakenNames(text: string, addition: string, file: string): void {
+  const [before, added] = [entriesOf(parseDocument(text), file), entriesOf(parseDocument(addition), file)];
   const ours = new Set([...added.clusters.values()].flatMap(marksOf));
   for (const key of LISTS) {
     for (const name of added[key].keys()) {

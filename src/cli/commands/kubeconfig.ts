@@ -1,4 +1,4 @@
-import { mkdir, readFile } from 'node:fs/promises';
+import { mkdir, readFile, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
@@ -8,7 +8,14 @@ import { clientCertificate } from '../../components/kubernetes-client.ts';
 import { API_PORT, controlPlanes } from '../../components/topology.ts';
 import { isIPv4, isIPv6, rangeOf } from '../../config/addresses.ts';
 import type { Cluster } from '../../config/cluster.ts';
-import { DEFAULT_USER, mergeKubeconfig, operatorKubeconfig, refuseOtherUsers, type KubeconfigServer } from '../../pki/kubeconfig.ts';
+import {
+  DEFAULT_USER,
+  mergeKubeconfig,
+  operatorKubeconfig,
+  refuseOtherUsers,
+  refuseTakenNames,
+  type KubeconfigServer,
+} from '../../pki/kubeconfig.ts';
 import type { CertificateSpec } from '../../pki/types.ts';
 import { targetsOf } from '../../verbs/open/targets.ts';
 import type { Io } from '../io.ts';
@@ -21,7 +28,7 @@ import { document } from '../writer.ts';
 /** Issues a credential from the state directory alone: no host is asked. */
 export const kubeconfig: Handler = async ({ options: given }, io) => {
   const spec = specOf(given);
-  const file = fileOf(given, io);
+  const [file, ...behind] = filesOf(given, io);
   // Standard error is what CI systems keep and show: no place for a key.
   if (file === undefined && given['events'] === '-')
     throw new SlipwayError('--events - and the kubeconfig both want standard output', {
@@ -54,6 +61,7 @@ export const kubeconfig: Handler = async ({ options: given }, io) => {
       key: keyPem,
       authority: await state.authorityCertificate('kubernetes'),
     });
+    for (const other of behind) refuseTakenNames(await readFile(other, 'utf8').catch(() => ''), text, other);
     if (file === undefined) io.stdout.write(document(text));
     else await write(file, before === undefined ? text : mergeKubeconfig(before, text, file), before);
     io.stderr.write(
@@ -106,15 +114,18 @@ function invalid(message: string, hint: string): SlipwayError {
   return new SlipwayError(message, { code: 'OPTION_INVALID', category: 'usage', hint });
 }
 
-/** The file that is written; with --merge the one that kubectl would write to. Undefined: standard output. */
-function fileOf(given: Readonly<Record<string, unknown>>, { env }: Io): string | undefined {
-  if (given['out'] !== undefined) return given['out'] as string;
-  if (given['merge'] !== true) return undefined;
-  return env['KUBECONFIG']?.split(delimiter).find((path) => path !== '') ?? join(env['HOME'] ?? homedir(), '.kube', 'config');
+/** The first is written; none: standard output. With --merge all that kubectl reads: an entry of the first hides those of its name in the others. */
+function filesOf(given: Readonly<Record<string, unknown>>, { env }: Io): string[] {
+  if (given['out'] !== undefined) return [given['out'] as string];
+  if (given['merge'] !== true) return [];
+  const listed = env['KUBECONFIG']?.split(delimiter).filter((path) => path !== '') ?? [];
+  return listed.length > 0 ? listed : [join(env['HOME'] ?? homedir(), '.kube', 'config')];
 }
 
 async function textOf(file: string): Promise<string | undefined> {
   try {
+    // Root can put a file in the place of /dev/null, and a pipe may never end.
+    if (!(await stat(file)).isFile()) throw new Error('it is no ordinary file');
     return await readFile(file, 'utf8');
   } catch (error) {
     if (isCode(error, 'ENOENT')) return undefined;

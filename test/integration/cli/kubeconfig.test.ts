@@ -3,6 +3,7 @@ import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { execa } from 'execa';
 import { parse } from 'yaml';
 import { quote } from '../../../src/base/quote.ts';
 import { main } from '../../../src/cli/main.ts';
@@ -13,9 +14,11 @@ import { fakeIo } from '../../unit/init/io.ts';
 
 let directory: string;
 let file: string;
+let env: Record<string, string>;
 beforeEach(async () => {
   directory = await mkdtemp(join(tmpdir(), 'slipway-kubeconfig-'));
   file = join(directory, 'cluster.yaml');
+  env = { HOME: directory, XDG_STATE_HOME: directory, XDG_CACHE_HOME: directory };
   await writeFile(file, 'metadata: { name: prod }\nspec: { hosts: [{ address: 10.0.0.11, roles: [control-plane] }] }\n');
   const state = await openState(stateDirectory(file, 'prod'), { cluster: 'prod' });
   await state.createAuthority('kubernetes');
@@ -24,10 +27,7 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true }));
 
 async function kubeconfig(...words: string[]): Promise<{ code: number; out: string; err: string }> {
-  const io = fakeIo({
-    interactive: false,
-    env: { HOME: directory, XDG_STATE_HOME: directory, XDG_CACHE_HOME: directory },
-  });
+  const io = fakeIo({ interactive: false, env });
   const code = await main(['kubeconfig', '-f', file, ...words], io);
   return { code, out: io.out(), err: io.err() };
 }
@@ -75,11 +75,23 @@ test('with --merge it goes where kubectl looks, for nobody else to read, beside 
   for (const one of [path, `${path}.before`]) expect((await stat(one)).mode & 0o777).toBe(0o600);
 });
 
+test('with --merge it hides no entry of another cluster in a later file of KUBECONFIG', async () => {
+  const [first, later] = [join(directory, 'first'), join(directory, 'later')];
+  env['KUBECONFIG'] = [first, join(directory, 'missing'), later].join(':');
+  await writeFile(later, 'clusters: [{ name: prod, cluster: { server: "https://elsewhere" } }]');
+  expect(await kubeconfig('--merge')).toMatchObject({ code: 5, err: expect.stringContaining(`in ${later} belongs to another cluster`) });
+  await writeFile(later, (await kubeconfig()).out);
+  expect(await kubeconfig('--merge')).toMatchObject({ code: 0, err: expect.stringContaining(`Written to ${first}`) });
+});
+
 test('a file that is no kubeconfig stays as it is, and names and times that cannot be are refused', async () => {
   const path = join(directory, 'notes');
   await writeFile(path, 'hello');
   expect(await kubeconfig('--out', path)).toMatchObject({ code: 3, err: expect.stringContaining('[KUBECONFIG_INVALID]') });
   expect(await readFile(path, 'utf8')).toBe('hello');
+  expect(await kubeconfig('--out', file)).toMatchObject({ code: 3, err: expect.stringContaining('[KUBECONFIG_INVALID]') });
+  await execa('mkfifo', [join(directory, 'pipe')]);
+  expect(await kubeconfig('--out', join(directory, 'pipe'))).toMatchObject({ code: 3, err: expect.stringContaining('no ordinary file') });
   for (const words of [
     ['--group', 'system:masters'],
     ['--user', 'a b'],
@@ -98,7 +110,7 @@ test('where the authority has its key elsewhere, the request is written with the
   const [request] = (await (await openState(state.directory, { cluster: 'prod' })).openRequests()).values();
   const signed = join(directory, 'anna.crt');
   await writeFile(signed, await acme.sign(request!, acme.root));
-  const io = fakeIo({ interactive: false, env: { HOME: directory, XDG_STATE_HOME: directory, XDG_CACHE_HOME: directory } });
+  const io = fakeIo({ interactive: false, env });
   expect([await main(['certs', 'import', '-f', file, signed], io), io.err()]).toEqual([
     0,
     expect.stringContaining('Taken: 1 certificate.'),
@@ -116,4 +128,7 @@ test('a file for somebody else does not have the key of the administrator, unles
   expect(await kubeconfig('--out', mine, '--user', 'anna')).toMatchObject({ code: 5, err: expect.stringContaining('[KUBECONFIG_SHARED]') });
   expect(await readFile(mine, 'utf8')).toBe(before);
   for (const words of [[mine, '--merge'], [hers], [hers]]) expect((await kubeconfig('--user', 'anna', '--out', ...words)).code).toBe(0);
+  const theirs = join(directory, 'ci.yaml');
+  await kubeconfig('--user', 'gitlab-ci', '--out', theirs);
+  expect(await kubeconfig('--user', 'ci', '--out', theirs)).toMatchObject({ code: 5, err: expect.stringContaining('[KUBECONFIG_SHARED]') });
 });

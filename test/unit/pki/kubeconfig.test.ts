@@ -89,7 +89,7 @@ current-context: home
 
   test('is all there is in an empty file, and is not added to what is no kubeconfig', () => {
     expect(mergeKubeconfig('\n', operatorKubeconfig(options), 'config')).toBe(operatorKubeconfig(options));
-    for (const text of ['hello', '- a', 'clusters: 3', 'clusters: [a]', 'a: [', 'users: {}'])
+    for (const text of ['hello', '- a', 'clusters: 3', 'clusters: [a]', 'a: [', 'users: {}', 'spec: {}', 'kind: Cluster\nusers: []'])
       expect(() => mergeKubeconfig(text, operatorKubeconfig(options), 'config')).toThrow('config is there, and is no kubeconfig');
   });
 });
@@ -135,6 +135,14 @@ contexts: [{ name: prod, context: { cluster: prod, user: prod-admin, namespace: 
   const { clusters, users, contexts } = parse(mergeKubeconfig(before, operatorKubeconfig(options), 'config'));
   expect(clusters[0].cluster).toEqual({ ...ours.clusters[0].cluster, 'proxy-url': 'socks5://localhost:1080' });
   expect([users, contexts[0].context.namespace]).toEqual([ours.users, 'shop']);
+});
+
+test('what kubectl would read as a boolean is in quotes', () => {
+  const ours = operatorKubeconfig({ ...options, cluster: 'on' });
+  const merged = mergeKubeconfig('contexts: [{ name: "on", context: { namespace: "no" } }]', ours, 'config');
+  const context = { cluster: 'on', user: 'on-admin', namespace: 'no' };
+  expect(parse(ours, { version: '1.1' })['current-context']).toBe('on');
+  expect(parse(merged, { version: '1.1' })).toMatchObject({ contexts: [{ name: 'on', context }], 'current-context': 'on' });
 });
 
 test('another user gets a context of their own', () => {
