@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Document, isMap, isNode, isSeq, type Node, parseDocument, stringify, type YAMLSeq } from 'yaml';
 import { SlipwayError } from '../base/errors.ts';
-import { ALIASES } from './document.ts';
+import { ALIASES, readDocument } from './document.ts';
 import { valueAt } from './issues.ts';
 import { flowText } from './render.ts';
 import { DEFAULT_KUBERNETES_VERSION, type ClusterFileInput } from './schema.ts';
@@ -24,7 +24,7 @@ export function addHost(text: string, hostInput: HostInput): string {
     if (isAsMeant(edited, value, expected)) return edited;
   }
   list.add(document.createNode(host, { flow: true }));
-  return rewritten(document, value, expected);
+  return rewritten({ text, document }, (whole) => isAsMeant(whole, value, expected));
 }
 
 /**
@@ -52,7 +52,7 @@ export function removeHosts(text: string, names: readonly string[]): string {
     .reduce((rest, entry) => splice(rest, entry, ''), text);
   if (isAsMeant(edited, value, expected)) return edited;
   list.items = list.items.filter(stays);
-  return rewritten(document, value, expected);
+  return rewritten({ text, document }, (whole) => isAsMeant(whole, value, expected));
 }
 
 /** Where the host of a name or an address stands in the list. Throws HOST_UNKNOWN (usage). */
@@ -80,10 +80,13 @@ export function setField(text: string, path: readonly string[], field: string | 
   ] = field;
   const edited = withField({ text, document }, path, field);
   if (edited !== undefined && isDeepStrictEqual(plain(edited), expected)) return edited;
-  document.setIn(path, field);
-  const whole = document.toString({ lineWidth: 0 });
-  if (isDeepStrictEqual(plain(whole), expected)) return whole;
-  throw notEditable();
+  try {
+    document.setIn(path, field);
+  } catch (error) {
+    // An alias is on the way.
+    throw notEditable(error);
+  }
+  return rewritten({ text, document }, (whole) => isDeepStrictEqual(plain(whole), expected));
 }
 
 /** A file without a version of Kubernetes has meant the default of its time: where that is another one now, it comes to name it. */
@@ -131,14 +134,15 @@ function plain(text: string): unknown {
   }
 }
 
-function rewritten(document: Document.Parsed, before: unknown, hosts: readonly unknown[]): string {
-  let edited: string;
+/** The document, which was read from the text and changed, written anew. That spells numbers anew too, and a flag of 0123 is not one of 123. */
+function rewritten({ text, document }: { text: string; document: Document.Parsed }, isRight: (whole: string) => boolean): string {
+  const flags = (of: string): unknown => valueAt(readDocument(of, '').written, ['spec', 'components']);
   try {
-    edited = document.toString({ lineWidth: 0 });
+    const whole = document.toString({ lineWidth: 0 });
+    if (isRight(whole) && isDeepStrictEqual(flags(whole), flags(text))) return whole;
   } catch (error) {
     throw notEditable(error);
   }
-  if (isAsMeant(edited, before, hosts)) return edited;
   throw notEditable();
 }
 

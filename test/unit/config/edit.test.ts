@@ -142,3 +142,13 @@ test('a file in which hundreds of hosts refer to one anchor is read and changed'
   const text = `x-worker: &worker { labels: { a: b } }\nspec:\n  hosts:\n    - { address: 10.0.0.1, roles: [control-plane] }\n${workers}`;
   expect(parseCluster(addHost(text, { address: '10.0.0.2' }), 'c').cluster.hosts).toHaveLength(252);
 });
+
+test('a field behind an alias is not set, and no flag is spelt anew for a host that goes', () => {
+  const refusal = expect.objectContaining({ code: 'CLUSTER_FILE_NOT_EDITABLE' });
+  const aliased = 'x-k: &k { version: 1.36.3 }\nspec:\n  kubernetes: *k\n  hosts: []\n';
+  expect(() => setField(aliased, ['spec', 'kubernetes', 'version'], '1.37.0')).toThrow(refusal);
+  const withFlag = (value: string): string =>
+    `spec:\n  hosts:\n    - name: a\n    - # old\n      name: b\n  components: { etcd: { args: { name: ${value} } } }\n`;
+  expect(() => removeHosts(withFlag('0123'), ['b'])).toThrow(refusal);
+  expect(removeHosts(withFlag('123'), ['b'])).not.toContain('name: b');
+});
