@@ -1,7 +1,6 @@
 import type { AnyAuthMethod, AuthenticationType, Client, Prompt } from 'ssh2';
 import type { SlipwayError } from '../base/errors.ts';
-import type { Asker } from './asker.ts';
-import { identities } from './identities.ts';
+import { identities, type LoginOptions } from './identities.ts';
 import type { AwaitedVerdict } from './password-trials.ts';
 import type { Target } from './target.ts';
 
@@ -43,8 +42,9 @@ function onRefusal(client: Client, listener: (refusal: Refusal) => void): void {
 const passwordPrompt = /^(?:\S+'s |(?:unix|ldap|login) |enter (?:your )?)?password(?: for \S+)?:?$/i;
 
 /** Keys first, then a password if the server takes one and somebody can be asked. Each is tried once: hosts lock accounts out. */
-export async function authentication(target: Target, asker: Asker, { verdict, tell }: AwaitedVerdict): Promise<Authentication> {
-  const keys = await identities(target, asker);
+export async function authentication(target: Target, options: LoginOptions, { verdict, tell }: AwaitedVerdict): Promise<Authentication> {
+  const { asker } = options;
+  const keys = await identities(target, options);
   const username = target.user;
   const tried = new Set<string>();
   const agents = [...keys.agents];

@@ -1,3 +1,4 @@
+import { createConnection } from 'node:net';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import ssh2, { type ParsedKey, type SignCallback, type SigningRequestOptions } from 'ssh2';
@@ -15,7 +16,7 @@ export interface Identities {
   offered: readonly string[];
   /** OpenSSH certificates that were seen and passed over: ssh2 cannot use them. */
   certificates: readonly string[];
-  /** Key files that cannot be used, each with the reason. */
+  /** Key files and an agent that cannot be used, each with the reason. */
   problems: readonly string[];
   /** Why signing failed, if it did: more telling than the server's refusal. */
   failure(): SlipwayError | undefined;
@@ -23,9 +24,22 @@ export interface Identities {
 
 const usualFiles = ['id_ed25519', 'id_ecdsa', 'id_rsa'];
 
-export async function identities(target: Target, asker: Asker): Promise<Identities> {
+/** What a login has of the run that it belongs to. */
+export interface LoginOptions {
+  asker: Asker;
+  warn: (message: string) => void;
+  signal: AbortSignal | undefined;
+}
+
+export async function identities(target: Target, options: LoginOptions): Promise<Identities> {
+  const { asker } = options;
   const certificates: string[] = [...(target.certificates ?? [])];
-  const agentKeys = await keysOfAgent(target, asker);
+  const ofAgent: string[] = [];
+  const warn = (message: string): void => {
+    ofAgent.push(message);
+    options.warn(message);
+  };
+  const agentKeys = await keysOfAgent(target, { ...options, warn });
   const problems: SlipwayError[] = [];
   const keysOfFiles = async (paths: readonly string[], explicit: boolean): Promise<Identity[]> => {
     const files: Identity[] = [];
@@ -56,9 +70,9 @@ export async function identities(target: Target, asker: Asker): Promise<Identiti
         callback(null, [identity.publicKey]);
       }
 
-      override sign(...[, data, options, callback]: SignArguments): void {
-        const done = typeof options === 'function' ? options : callback!;
-        identity.sign(data, typeof options === 'function' ? {} : options).then(
+      override sign(...[, data, how, callback]: SignArguments): void {
+        const done = typeof how === 'function' ? how : callback!;
+        identity.sign(data, typeof how === 'function' ? {} : how).then(
           (signature) => done(null, signature),
           (error: unknown) => {
             failure ??= signFailure(target, identity.name, error);
@@ -71,7 +85,7 @@ export async function identities(target: Target, asker: Asker): Promise<Identiti
     agents: offered.map(agentOf),
     offered: offered.map(({ name }) => name),
     certificates,
-    problems: problems.map(messageOf),
+    problems: [...ofAgent, ...problems.map(messageOf)],
     failure: () => failure,
   };
 }
@@ -92,14 +106,12 @@ function signFailure(target: Target, name: string, error: unknown): SlipwayError
 }
 
 /** ssh2 leaves out what it cannot parse, without a word: certificates and FIDO keys. */
-async function keysOfAgent(target: Target, asker: Asker): Promise<Identity[]> {
+async function keysOfAgent(target: Target, { asker, ...run }: LoginOptions): Promise<Identity[]> {
   const socket = target.agentSocket ?? process.env['SSH_AUTH_SOCK'];
   if (socket === undefined || socket === '' || socket === 'none') return [];
   const agent = ssh2.createAgent(socket);
-  // An agent that does not answer is no reason to fail: the key files may do.
-  const keys = await new Promise<(ParsedKey | Buffer)[]>((resolve) => {
-    agent.getIdentities((error, list) => resolve(error || list === undefined ? [] : (list as (ParsedKey | Buffer)[])));
-  });
+  // Some have themselves unlocked first.
+  const keys = await asker.waitFor(() => listed(socket, { ...run, patienceMs: target.connectTimeoutMs }));
   return keys.flatMap((key) => {
     const blob = Buffer.isBuffer(key) ? key : key.getPublicSSH();
     const type = keyType(blob);
@@ -112,6 +124,26 @@ async function keysOfAgent(target: Target, asker: Asker): Promise<Identity[]> {
         sign: (data: Buffer, options: SigningRequestOptions) => asker.waitFor(() => signWithAgent(agent, blob, { data, options })),
       },
     ];
+  });
+}
+
+/** An agent that does not answer, as one that is forwarded from a machine that sleeps, is no reason to fail: the key files may do. */
+function listed(
+  socket: string,
+  { patienceMs, warn, signal }: Omit<LoginOptions, 'asker'> & { patienceMs: number },
+): Promise<(ParsedKey | Buffer)[]> {
+  const agent = ssh2.createAgent(socket);
+  // ssh2 would wait for ever.
+  agent.getStream = (use) => {
+    const stream = createConnection({ path: socket, timeout: patienceMs, ...(signal && { signal }) });
+    stream.once('timeout', () => {
+      warn(`the SSH agent at ${socket} did not answer within ${patienceMs / 1000} s, and is passed over`);
+      stream.destroy();
+    });
+    use(null, stream);
+  };
+  return new Promise((resolve) => {
+    agent.getIdentities((error, list) => resolve(error || list === undefined ? [] : (list as (ParsedKey | Buffer)[])));
   });
 }
 

@@ -13,31 +13,34 @@ interface Trial {
   /** A host that refuses keeps its place. */
   places: Slots;
   refusedBy: string[];
-  isAccepted: boolean;
+  acceptedBy: Set<string>;
 }
 
 /** Resolves when the password may be sent to the host of the question. Rejects with AUTH_REFUSED or SUDO_PASSWORD_WRONG when it may not. */
 export type PasswordTrials = (question: SecretQuestion, password: string, verdict: Promise<Verdict>) => Promise<void>;
 
-/** A mistyped password would count towards locking the account on every host: until one has accepted it, only a few get it. */
+/** A mistyped password would count towards locking the account on every host: until one has accepted it, only a few get it, and none twice. */
 export function passwordTrials(): PasswordTrials {
   const trials = new Map<string, Trial>();
   return async (question, password, verdict) => {
     const key = JSON.stringify([question.kind, userOf(question), password]);
-    const trial = trials.get(key) ?? { places: createSlots(MOST_REFUSALS), refusedBy: [], isAccepted: false };
+    const trial = trials.get(key) ?? { places: createSlots(MOST_REFUSALS), refusedBy: [], acceptedBy: new Set() };
     trials.set(key, trial);
+    // One that has accepted it before refuses everybody while it boots (pam_nologin).
+    if (trial.refusedBy.includes(question.host) && !trial.acceptedBy.has(question.host))
+      throw notSent(question, 'it has refused it before');
     const release = await trial.places.take();
-    if (isLost(trial)) throw notSent(question, trial.refusedBy);
+    if (isLost(trial)) throw notSent(question, `${trial.refusedBy.join(', ')} refused it and no host has accepted it`);
     void verdict.then((said) => {
-      if (said === 'accepted') trial.isAccepted = true;
+      if (said === 'accepted') trial.acceptedBy.add(question.host);
       if (said === 'refused') trial.refusedBy.push(question.host);
       else release();
-      if (trial.isAccepted || isLost(trial)) trial.places.allow(Infinity);
+      if (trial.acceptedBy.size > 0 || isLost(trial)) trial.places.allow(Infinity);
     });
   };
 }
 
-const isLost = ({ isAccepted, refusedBy }: Trial): boolean => !isAccepted && refusedBy.length >= MOST_REFUSALS;
+const isLost = ({ acceptedBy, refusedBy }: Trial): boolean => acceptedBy.size === 0 && refusedBy.length >= MOST_REFUSALS;
 
 /** Whose password is asked for. */
 export const userOf = ({ subject, host }: SecretQuestion): string => subject.slice(0, -`@${host}`.length);
@@ -59,9 +62,9 @@ export function verdictOf(error: unknown): Verdict {
   return isSlipwayError(error) && ['AUTH_REFUSED', 'SUDO_PASSWORD_WRONG'].includes(error.code) ? 'refused' : 'unknown';
 }
 
-function notSent({ kind, subject, host }: SecretQuestion, refusedBy: readonly string[]): SlipwayError {
+function notSent({ kind, subject, host }: SecretQuestion, why: string): SlipwayError {
   return remoteError(host, kind === 'sudo-password' ? 'SUDO_PASSWORD_WRONG' : 'AUTH_REFUSED', {
-    message: `${subject} was not sent the ${kind.replace('-', ' ')}, since ${[...new Set(refusedBy)].join(', ')} refused it and no host has accepted it`,
-    hint: 'Check the password. It is not tried on more hosts, for they may lock the account.',
+    message: `${subject} was not sent the ${kind.replace('-', ' ')}, since ${why}`,
+    hint: 'Check the password. It is not tried again, for hosts may lock the account.',
   });
 }

@@ -127,7 +127,7 @@ async function dialOnce(target: Target, options: DialOptions, progress: Progress
       return Promise.race([asking, failed]).finally(() => stream.destroy());
     };
     const hostKey = await hostKeyCheck(target, { confirm: asker.hostKey, warn: options.warn, certificate });
-    const auth = await authentication(target, asker, password);
+    const auth = await Promise.race([authentication(target, { asker, warn: options.warn, signal: options.signal }, password), failed]);
     const sock = await open();
     const ssh = new NodeSSH();
     let verifiedKey: Buffer | undefined;

@@ -1,6 +1,7 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFile, readFile, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -247,8 +248,24 @@ describe('an agent', () => {
     expect(error).toMatchObject({ code: 'AUTH_REFUSED', hint: expect.stringContaining('certificates cannot be used') });
   });
 
-  test('that does not answer is passed over', async () => {
+  test('that is not there is passed over', async () => {
     await works(sshd.target({ agent: true, agentSocket: join(sshd.directory, 'nobody') }));
+  });
+
+  test('that listens and says nothing is passed over with a warning, or given up at an interrupt', async () => {
+    const agentSocket = join(sshd.directory, 'mute');
+    const mute = createServer((client) => client.resume()).listen(agentSocket);
+    await once(mute, 'listening');
+    const warnings: string[] = [];
+    const log: ConnectOptions['log'] = ({ level, message }) => void (level === 'warn' && warnings.push(message));
+    await works(sshd.target({ agent: true, agentSocket, connectTimeoutMs: 5000 }), { log });
+    expect(warnings).toEqual([expect.stringContaining(`the SSH agent at ${agentSocket} did not answer`)]);
+    const stop = new AbortController();
+    mute.once('connection', () => stop.abort());
+    const error = await refusal(sshd.target({ agent: true, agentSocket, connectTimeoutMs: 3_600_000 }), { signal: stop.signal });
+    expect(error.category).toBe('aborted');
+    // Only when nobody is connected any more.
+    await once(mute.close(), 'close');
   });
 });
 
@@ -293,6 +310,19 @@ describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (meth
     expect(server.credentials).toHaveLength(3);
     expect(errors.map(({ code }) => code)).toEqual(Array(6).fill('AUTH_REFUSED'));
     expect(errors.filter(({ message }) => /was not sent the password, since \w, \w, \w refused it/.test(message))).toHaveLength(3);
+  });
+
+  test('is not tried again on a host that has refused it, while others go on', async () => {
+    const [odd, usual] = [
+      await serverWith({ methods: [method], password: 'other' }),
+      await serverWith({ methods: [method], password: 'hunter2' }),
+    ];
+    const prompts = person(() => 'hunter2');
+    await works(usual.target({ name: 'a' }), { prompts });
+    await refusal(odd.target({ name: 'b' }), { prompts });
+    expect((await refusal(odd.target({ name: 'b' }), { prompts })).message).toContain('it has refused it before');
+    expect(odd.credentials).toHaveLength(1);
+    await works(usual.target({ name: 'a' }), { prompts });
   });
 
   test('goes on after two hosts that have another password', async () => {
