@@ -309,7 +309,8 @@ async function readHost(host: Host, { cluster, runner }: GatherOptions): Promise
   const remote = await runner(host);
   let clock = Date.now();
   const first = `${factsScript({ peers })}\necho '${FACTS_END}'`;
-  const script = [inspectScript(inspectRequest, first), `echo '${STATE_END}'`, stampScript].join('\n');
+  // The stamp is taken first: it must not vouch for what another run does while the host is read.
+  const script = [`s_stamp=$(${stampScript})`, inspectScript(inspectRequest, first), `echo '${STATE_END}'`, 'echo "$s_stamp"'].join('\n');
   const result = await remote.run(script, {
     outputTimes: outputTimesOf(host, cluster.hosts.length),
     onLine: (line) => {

@@ -7,8 +7,6 @@
 # INCOMING and GIVING have the archives of one run, and are emptied of what a lost one has left.
 
 umask 077
-mkdir -p "$RUN/running" "$VAR/before" || exit 1
-exec 9>>"$RUN/lock" || exit 1
 answered() { echo "$1"; s_next_word >/dev/null; }
 outwait() {
   until flock -w 1 9; do
@@ -16,11 +14,17 @@ outwait() {
     answered silent || { echo lapsed; exit 1; }
   done
 }
-if ! flock -n 9; then
+take() {
+  mkdir -p "$RUN/running" || exit 1
+  exec 9>>"$RUN/lock" || exit 1
+  ! flock -n 9 || return 0
   now=$(date +%s)
   heard=$(stat -c %Y "$RUN/beat" 2>/dev/null || echo "$now")
   [ $((now - heard)) -ge "$SILENT" ] && outwait || { printf 'held %s\n' "$(cat "$RUN/holder")"; exit 0; }
-fi
+}
+# A holder that leaves nothing of ours on the host takes the file with him.
+while take; [ "$(stat -Lc %h /proc/self/fd/9)" = 0 ]; do :; done
+mkdir -p "$VAR/before" || exit 1
 : >"$RUN/beat"
 printf '%s\n' "$HOLDER" >"$RUN/holder"
 printf '%s\n' "$ID" >"$RUN/token"

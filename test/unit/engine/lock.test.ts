@@ -108,6 +108,26 @@ describe('while a holder is silent', () => {
     await (await taking).release();
   });
 
+  test('the lock is taken anew when he has taken its file with him', async () => {
+    const leaving: Runner = {
+      ...runner,
+      open: (script, options) =>
+        waiting(60).open(script, {
+          ...options,
+          onLine: (line) => {
+            if (line === 'silent' && holder.stdin!.writable) {
+              rmSync(join(root, 'run'), { recursive: true });
+              holder.stdin!.end();
+            }
+            options?.onLine?.(line);
+          },
+        }),
+    };
+    const lock = await takeLock(leaving, info);
+    await expect(takeLock(runner, info)).rejects.toMatchObject({ code: 'LOCKED' });
+    await lock.release();
+  });
+
   test('an interrupt ends the wait', async () => {
     await expect(takeLock(waiting(60), info, { stop: AbortSignal.abort() })).rejects.toMatchObject({ code: 'ABORTED' });
   });
