@@ -20,10 +20,10 @@ sysctl -qw kernel.panic=3 net.ipv4.ip_forward=0 net.ipv4.conf.all.accept_redirec
 /** Waits until dpkg is between unpacking and the end. */
 const UNPACKED = `until dpkg-query -W -f '\${Package} \${db:Status-Status}\\n' | grep -qe unpacked -e 'haproxy installed'; do :; done`;
 
-/** Disks of their own as mkfs leaves them, a file that the kubelet is to find and one beside our programs, a group with the name of ours, and a directory that hands down its setgid bit. */
+/** Disks of their own as mkfs leaves them, a file that the kubelet is to find and one of a user beside our programs, a group with the name of ours, and a directory that hands down its setgid bit. */
 const PREPARED = `for d in /var/lib/etcd /var/lib/containerd /var/lib/slipway /opt/slipway; do mkdir -p $d/lost+found && mount --bind $d $d || exit; done
 mkdir -p /var/lib/kubelet/seccomp && echo '{}' >/var/lib/kubelet/seccomp/mine.json
-echo mine >/opt/slipway/cluster.yaml
+echo mine >/opt/slipway/cluster.yaml && chown nobody /opt/slipway
 groupadd --system etcd && chmod g+s /etc`;
 
 /** Outside what a fingerprint looks at. */
@@ -126,6 +126,7 @@ describe('reset', () => {
     await lab.on('w-1', VIRTUAL_ADDRESS);
     await lab.on('w-1', `echo '[Service]' >${DROP_IN}`);
     await lab.on('w-1', DEPENDENT);
+    await lab.on('w-1', 'echo mine >/opt/slipway/later');
     // Edited for the next cluster: the hosts have a route of their own in it.
     const file = join(lab.directory, 'cluster.yaml');
     const text = await readFile(file, 'utf8');
@@ -134,7 +135,8 @@ describe('reset', () => {
     await writeFile(file, text);
     expect(stderr).toContain('the hosts are as they were found');
     expect(await lab.on('cp-1', END_NESTED)).toBe('ran');
-    expect(await lab.on('cp-1', 'ls -A /opt/slipway')).toBe('cluster.yaml\nlost+found');
+    expect(await lab.on('cp-1', 'ls -A /opt/slipway && stat -c %U /opt/slipway')).toBe('cluster.yaml\nlost+found\nnobody');
+    expect(await lab.on('w-1', 'ls -A /opt/slipway && rm -r /opt/slipway')).toBe('later');
     await lab.on('w-1', `rm ${DROP_IN} && rmdir ${dirname(DROP_IN)}`);
     expect(await lab.on('w-1', UNDO_DEPENDENT)).toBe('mine installed\nhaproxy installed');
     expect((await lab.on('w-1', UNMOUNT)).split('\n')).toEqual([

@@ -8,13 +8,14 @@ s_before=$VAR/before
 s_spared=$s_before/entries
 s_open() { s_directory "$1" && s_is_open "$1"; }
 s_was() { while read -r s_mode s_owner s_path; do [ "$s_path" = "$1" ] && return; done 2>/dev/null <"$s_before/directories"; }
+s_as_it_was() { [ ! -d "$1" ] || { chown "$s_owner" "$1"; chmod "$s_mode" "$1"; }; }
 s_listed() { grep -qsxF -e "$2" "$s_before/$1"; }
 
 # Whole lines only: where the power went, the last may have /usr/local of /usr/local/bin/kubectl.
 s_owned_paths() { head -n "$(wc -l <"$VAR/owned")" "$VAR/owned"; }
 
 s_owned_paths 2>/dev/null | sort -ru | while read -r s_p; do
-  case $s_p in "$OPT"/bin/*) ;; "$VAR" | "$VAR"/* | "$OPT"/*) continue ;; /*/*) ;; *) continue ;; esac
+  case $s_p in "$OPT"/bin/*) ;; "$VAR" | "$VAR"/* | "$OPT" | "$OPT"/*) continue ;; /*/*) ;; *) continue ;; esac
   # Half a file, where the power went while it was written.
   rm -f "${s_p%/*}/.${s_p##*/}.slipway-new"
   if [ -e "$s_before/files$s_p" ] || [ -L "$s_before/files$s_p" ]; then
@@ -23,7 +24,7 @@ s_owned_paths 2>/dev/null | sort -ru | while read -r s_p; do
     cp -a "$s_before/files$s_p" "$s_p"
   elif s_was "$s_p"; then
     if ! s_open "$s_p" && s_listed empty "$s_p" || { s_is_data "$s_p" && s_listed entries "$s_p/"; }; then s_clear "$s_p"; fi
-    [ ! -d "$s_p" ] || { chown "$s_owner" "$s_p"; chmod "$s_mode" "$s_p"; }
+    s_as_it_was "$s_p"
   elif s_open "$s_p"; then
     rmdir "$s_p" 2>/dev/null || :
   else
@@ -37,3 +38,4 @@ for s_p in "$OPT"/* "$OPT"/.[!.]*; do ! s_is_delivered "${s_p##*/}" || s_remove 
 find "$OPT/bin" -maxdepth 1 \( -lname '../*' -o -name '.*.slipway-new' \) -delete 2>/dev/null || :
 rmdir "$OPT/bin" "$OPT" 2>/dev/null || :
 [ ! -L "$OPT" ] || rm -f "$OPT"
+! s_was "$OPT" || s_as_it_was "$OPT"
