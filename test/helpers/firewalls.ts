@@ -1,6 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { LET_IN } from '../../src/components/forwarding.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { difference, FINGERPRINT } from './fingerprint.ts';
 import { well } from './installed-lab.ts';
@@ -12,7 +13,7 @@ export const APT = 'DEBIAN_FRONTEND=noninteractive apt-get -q -y -o DPkg::Lock::
 /** Each host has a firewall that drops all that nobody asked for, in and through; SSH is what its administrator let in. */
 const FIREWALLS: Readonly<Record<string, { set: string; reload: string; rules: string }>> = {
   'cp-1': {
-    set: `${APT} ufw >/dev/null && ufw allow 22/tcp >/dev/null && ufw --force enable >/dev/null && systemctl start ufw`,
+    set: `${APT} ufw >/dev/null && ufw allow 22/tcp >/dev/null && ufw deny 6443/tcp >/dev/null && ufw --force enable >/dev/null && systemctl start ufw`,
     reload: 'ufw reload >/dev/null',
     rules: 'ufw show added; cat /etc/ufw/user.rules',
   },
@@ -35,6 +36,13 @@ const hosts = Object.keys(FIREWALLS);
  */
 const FIREWALLED = `{ ${FINGERPRINT}
 } | grep -v -E '^net[.]ipv[46][.]conf[.]host0[.]accept_(redirects|source_route) '`;
+
+/** Has our own script reload firewalld, as when others are admitted. Where that flushes the rules of all, kube-proxy must be another one afterwards. */
+const OWN_RELOAD = `set -e
+was=$(systemctl show -P InvocationID kube-proxy)
+iptables -w -N CANARY && echo other >/run/slipway/firewalld && ${LET_IN}
+until [ -z "$(systemctl show -P Job kube-proxy)" ]; do sleep 0.2; done
+iptables -w -X CANARY 2>/dev/null || [ "$(systemctl show -P InvocationID kube-proxy)" != "$was" ]`;
 
 /** Declares the tests: hosts of a Debian release, each with another firewall, become a cluster and are given back. */
 export function firewallTests(name: string, release: string, roles: Readonly<Record<string, string>> = {}): void {
@@ -63,6 +71,7 @@ export function firewallTests(name: string, release: string, roles: Readonly<Rec
   });
 
   test('let it through after they were reloaded and restarted', async () => {
+    await lab.on('w-1', OWN_RELOAD);
     for (const host of hosts) await lab.on(host, FIREWALLS[host]!.reload);
     // firewalld flushes everybody's rules, and tells nobody.
     await lab.everywhere("until iptables -w -S FORWARD | grep -q -e '-j SLIPWAY-FORWARD'; do sleep 0.2; done");

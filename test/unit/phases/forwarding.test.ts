@@ -23,7 +23,7 @@ case "$*" in
     grep -vF "$rule comment" rules >rest; mv rest rules ;;
   *)
     echo "$*" >>log
-    echo "ufw \${*% comment *} comment 'slipway'" | sed 's|/32||' >>rules ;;
+    echo "ufw \${*% comment *} comment 'slipway'" | sed 's|/32||; s/prepend //' >>rules ;;
 esac
 `;
 
@@ -84,16 +84,16 @@ describe('ufw', () => {
   test('is told of new addresses before it forgets old ones, and of nothing twice', async () => {
     const nodes = '10.0.0.11/32, 10.0.0.21/32, 10.0.0.22/32';
     expect(await letIn('10.0.0.0/24')).toEqual([
-      'allow from 10.0.0.0/24 to any port 8472 proto udp comment slipway',
-      'route allow in on cni0 from 10.244.0.0/16 comment slipway',
-      'route allow out on cni0 to 10.244.0.0/16 comment slipway',
-      'route allow in on flannel.1 from 10.244.0.0/16 comment slipway',
-      'route allow out on flannel.1 to 10.244.0.0/16 comment slipway',
+      'prepend allow from 10.0.0.0/24 to any port 8472 proto udp comment slipway',
+      'route prepend allow in on cni0 from 10.244.0.0/16 comment slipway',
+      'route prepend allow out on cni0 to 10.244.0.0/16 comment slipway',
+      'route prepend allow in on flannel.1 from 10.244.0.0/16 comment slipway',
+      'route prepend allow out on flannel.1 to 10.244.0.0/16 comment slipway',
     ]);
     expect(await letIn(nodes)).toEqual([
-      'allow from 10.0.0.11 to any port 8472 proto udp comment slipway',
-      'allow from 10.0.0.21 to any port 8472 proto udp comment slipway',
-      'allow from 10.0.0.22 to any port 8472 proto udp comment slipway',
+      'prepend allow from 10.0.0.11 to any port 8472 proto udp comment slipway',
+      'prepend allow from 10.0.0.21 to any port 8472 proto udp comment slipway',
+      'prepend allow from 10.0.0.22 to any port 8472 proto udp comment slipway',
       'delete allow from 10.0.0.0/24 to any port 8472 proto udp',
     ]);
     expect(await letIn(nodes)).toEqual([]);
