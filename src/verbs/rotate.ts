@@ -2,15 +2,16 @@ import { rotate as playbook } from '../../playbooks/rotate.ts';
 import { isSlipwayError, SlipwayError } from '../base/errors.ts';
 import { list } from '../base/words.ts';
 import { flagReplacing } from '../components/kube-apiserver.ts';
+import { isControlPlane } from '../components/topology.ts';
 import type { LocalHandler } from '../engine/materials.ts';
 import { runPipeline, together, type Finish } from '../engine/pipeline.ts';
 import { OPERATOR } from '../engine/step.ts';
-import type { Context } from '../phases/context/context.ts';
+import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
 import { advance } from '../phases/context/operator.ts';
 import { isInUse, isSecret, rotatableName, settledAt, signsElsewhere, stageOf, type Rotatable } from '../pki/rotation.ts';
 import type { AuthorityRecord } from '../pki/types.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { applying } from './planning.ts';
+import { applying, type Wanted } from './planning.ts';
 import { copyForBackups, renewCopies, type Confirm, type VerbPipeline } from './run.ts';
 
 export interface RotateOptions {
@@ -82,9 +83,10 @@ export async function rotate(open: OpenCluster, { names, among: all, endTokens =
     return yes;
   };
   const takeBack = async (): Promise<void> => untouched && state.putBack(untouched);
-  const run = (rotating: readonly Rotatable[]): Promise<Finish> => {
+  const run = (rotating: readonly Rotatable[], wanted: Wanted = {}): Promise<Finish> => {
     const pipeline = applying(open, {
       playbook,
+      ...wanted,
       rotating: new Set(rotating),
       // Who has agreed to the first stage has agreed to all.
       confirm: async (proposal) => {
@@ -119,10 +121,13 @@ export async function rotate(open: OpenCluster, { names, among: all, endTokens =
       return finish;
     };
     if (ended.length > 0) return skipTo(ended);
-    return run([]).catch((error: unknown) => {
+    const orElse = (instead: () => Promise<Finish>) => (error: unknown) => {
       if (unasked.length === 0 || !isUnsigned(error)) throw error;
-      return skipTo(unasked);
-    });
+      return instead();
+    };
+    return run([])
+      .catch(orElse(() => run([], WITHOUT_BARE)))
+      .catch(orElse(() => skipTo(unasked)));
   };
 
   let finish = await catchUp().catch(async (error: unknown) => {
@@ -147,6 +152,8 @@ export async function rotate(open: OpenCluster, { names, among: all, endTokens =
     try {
       finish = together(finish, await run(left));
     } catch (error) {
+      // The pause is noted, and must be told: a bare host may wait for its end.
+      if (waitsFor === 'pods' && isUnsigned(error)) break;
       // All hosts accept the new authority by now: what is left is for somebody else to sign.
       if (!agreed || !isUnsigned(error)) throw error;
       waitsFor = 'signatures';
@@ -182,6 +189,15 @@ function withoutReplaced({ cluster, state, emit }: OpenCluster, { names, among }
   if (replaced.length > 0) emit({ code: 'warning', message });
   return among.filter((name) => !replaced.some((one) => one.name === name));
 }
+
+/** Bare hosts can come with the next stage, which verifies all: they have no pods, and believe nobody yet. Not all control planes, though. */
+const WITHOUT_BARE: Wanted = {
+  playbook: { ...playbook, verification: async () => {} },
+  keeping(context) {
+    const installed = plannedHosts(context).filter((host) => !isBare(context, host));
+    return installed.some(isControlPlane) ? { ...context, limit: installed.map(({ name }) => name) } : context;
+  },
+};
 
 const isUnsigned = (error: unknown): boolean => isSlipwayError(error) && error.code === 'CERTIFICATES_UNSIGNED';
 

@@ -1,6 +1,8 @@
+import { reworded } from '../../base/errors.ts';
 import type { Step } from '../../engine/step.ts';
 import type { Context } from '../../phases/context/context.ts';
 import { lacksSignature, type IssueParameters } from '../../phases/issue-certificates.ts';
+import { stageOf } from '../../pki/rotation.ts';
 import { unsigned } from '../../pki/status.ts';
 
 /** Refuses a plan that needs certificates which only somebody else can sign, before anything of it is done. Throws CERTIFICATES_UNSIGNED (refused). */
@@ -9,9 +11,18 @@ export function refuseUnsigned(steps: readonly Step[], context: Context): void {
     if (action.kind !== 'local' || action.task !== 'issue') return [];
     const { host: name, certificates } = action.parameters as IssueParameters;
     const host = context.cluster.hosts.find((each) => each.name === name)!;
-    return certificates.flatMap((spec) => (lacksSignature(context, host, spec) ? [`${name}/${spec.name}`] : []));
+    return certificates.flatMap((spec) => (lacksSignature(context, host, spec) ? [{ key: `${name}/${spec.name}`, ...spec }] : []));
   });
-  if (lacking.length > 0) throw unsigned(lacking, context.renewing ? asNamed(lacking, context) : []);
+  if (lacking.length === 0) return;
+  const keys = lacking.map(({ key }) => key);
+  const error = unsigned(keys, context.renewing ? asNamed(keys, context) : []);
+  // Nothing is requested any more of an authority whose successor is there.
+  const replaced = lacking.find(({ authority }) => stageOf(context.inventory, authority) === 'use' && !context.rotating?.has(authority));
+  if (replaced === undefined) throw error;
+  const { authority } = replaced;
+  throw reworded(error, {
+    hint: `the ${authority} authority is being replaced: slipway certs rotate-ca ${authority} goes on with that, and gives the hosts of the cluster file certificates of the new one`,
+  });
 }
 
 /** NAME stands for HOST/NAME of all hosts: only where all are lacking, because asking anew drops what was signed. */

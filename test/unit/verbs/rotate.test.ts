@@ -216,7 +216,8 @@ describe('an authority is replaced without a certificate of its own', () => {
     await interrupted(1, options);
     lacksSignatures = true;
     await rotated(options);
-    expect(runs).toEqual(['', 'use etcd', 'drop etcd']);
+    // With all hosts, and without those that are bare.
+    expect(runs).toEqual(['', '', 'use etcd', 'drop etcd']);
   });
 });
 
