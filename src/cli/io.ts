@@ -11,6 +11,8 @@ export interface Io {
   stdin: Readable;
   /** Standard output, where --events - has it to itself: `stdout` leads to standard error then. */
   events?: Writable;
+  /** Standard error, where --quiet has `stderr` lead nowhere. */
+  unquiet?: Writable;
   env: Readonly<Record<string, string | undefined>>;
   /** Variables with our passwords and passphrases. They are not in `env`, which other programs are given. */
   secrets: Readonly<Record<string, string | undefined>>;
@@ -25,6 +27,9 @@ export interface Io {
   /** Calls back on every Ctrl-C (or SIGTERM) until the returned function is called; also when the terminal hangs up, unless it has called before. */
   onInterrupt(callback: () => void): () => void;
 }
+
+/** Tells people what has come of a command, also with --quiet. `text` ends with a line break. */
+export const lastWords = ({ stderr, unquiet = stderr }: Io, text: string): void => void unquiet.write(text);
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 

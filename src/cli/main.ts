@@ -1,3 +1,4 @@
+import { chmod, lstat, truncate } from 'node:fs/promises';
 import { Writable } from 'node:stream';
 import { Command, CommanderError, Help, Option } from 'commander';
 import { ownVersion } from '../base/package-root.ts';
@@ -56,6 +57,7 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
         const options = command.opts();
         const [run, { optimiseLate }] = await Promise.all([spec.load(), import('../base/optimiser.ts')]);
         optimiseLate();
+        if (typeof options['events'] === 'string' && options['events'] !== '-') await emptyEvents(options['events']);
         const own = options['events'] === '-' ? besideEvents(io) : io;
         code = await run({ args, options }, options['quiet'] === true ? withoutProgress(own) : own);
       });
@@ -109,12 +111,19 @@ async function tellPrograms(error: unknown, { argv, io }: Call, logPath?: string
   io.stdout.write(asDocument(form as 'json', errorDocument(error, logPath)));
 }
 
+/** A run that fails before it has events must not seem to have those of the one before. Who cannot write there is told later. */
+async function emptyEvents(file: string): Promise<void> {
+  const entry = await lstat(file).catch(() => undefined);
+  if (entry?.isFile()) await Promise.allSettled([truncate(file), chmod(file, 0o600)]);
+}
+
 /** No text stands between the lines of JSON. */
 const besideEvents = (io: Io): Io => ({ ...io, events: io.stdout, stdout: io.stderr, color: { ...io.color, stdout: io.color.stderr } });
 
 /** What --quiet leaves: the result, and errors. Nobody can be asked who sees no question. */
 const withoutProgress = (io: Io): Io => ({
   ...io,
+  unquiet: io.stderr,
   stderr: new Writable({ write: (_chunk, _encoding, done) => done() }),
   interactive: false,
   animated: false,

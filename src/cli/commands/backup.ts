@@ -3,6 +3,7 @@ import { tryTakingName } from '../../base/writable.ts';
 import { messageOf, SlipwayError } from '../../base/errors.ts';
 import { size } from '../../base/words.ts';
 import { backup as make } from '../../verbs/backup.ts';
+import { lastWords } from '../io.ts';
 import { askPassphrase } from '../ask/backup-keys.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { withSession } from '../run/session.ts';
@@ -32,7 +33,8 @@ export const backup: Handler = async ({ options: given }, io) => {
     const { proof, files } = await make(session, { output, lock });
     const ms = await session.end();
     const bytes = files.reduce((sum, file) => sum + file.size, 0);
-    io.stderr.write(
+    lastWords(
+      io,
       `Done in ${seconds(ms)}: ${output} has ${proof.keys} keys of etcd at revision ${proof.revision}, and the keys of ${name} (${size(bytes)}).\n` +
         `Keep it on another machine; ${recipients ? 'the private key' : 'the passphrase'} opens it, and nothing else does: slipway restore ${output}\n`,
     );

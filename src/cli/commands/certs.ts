@@ -8,6 +8,7 @@ import { certificates, needsRenewal } from '../../verbs/certificates.ts';
 import { planRenewal, renew as renewCertificates } from '../../verbs/repair.ts';
 import { rotate, type Rotated } from '../../verbs/rotate.ts';
 import { requests as openRequests, takeSigned, useAuthority } from '../../verbs/signing.ts';
+import { lastWords } from '../io.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
 import { ending } from '../result/ending.ts';
 import { exitCodes } from '../result/exit-code.ts';
@@ -97,7 +98,7 @@ export const useCa: Handler = async ({ args: [name], options: given }, io) => {
     if (rotated === undefined)
       return ending(session, { finish: { kind: 'unchanged' }, options, io }, () => `${ca} signs for the ${authority} authority.`);
     const { finish, waitsFor, refused } = rotated;
-    return ending(session, { finish, options, io }, (took) =>
+    return ending(session, { finish, options, io, waitsFor }, (took) =>
       [waitsFor ? firstOf(waitsFor, took) : `${ca} signs for the ${authority} authority, after ${took}.`, ...newKubeconfigs(refused)].join(
         '\n',
       ),
@@ -112,7 +113,7 @@ export const requests: Handler = async ({ args: names, options: given }, io) => 
     const open = await openRequests(session, names);
     await session.settleDisplay();
     if (open.size === 0) {
-      io.stderr.write('Nothing must be signed: no certificate is missing or near its end.\n');
+      lastWords(io, 'Nothing must be signed: no certificate is missing or near its end.\n');
       return exitCodes.ok;
     }
     const directory = (given['out'] as string | undefined) ?? `${session.cluster.name}-requests`;
@@ -127,7 +128,7 @@ export const requests: Handler = async ({ args: names, options: given }, io) => 
         cause,
       });
     }
-    io.stderr.write(`Written to ${directory}: ${count(open.size, 'request')}. When they are signed: slipway certs import FILE...\n`);
+    lastWords(io, `Written to ${directory}: ${count(open.size, 'request')}. When they are signed: slipway certs import FILE...\n`);
     return exitCodes.ok;
   });
 };
@@ -139,7 +140,7 @@ export const importSigned: Handler = async ({ args, options: given }, io) => {
     const { taken, left, next } = await takeSigned(session, files);
     await session.settleDisplay();
     const missing = left.length > 0 ? `Not signed yet: ${list(left)}.` : `The hosts get them with: ${next}`;
-    io.stderr.write(`Taken: ${count(taken.length, 'certificate')}. ${missing}\n`);
+    lastWords(io, `Taken: ${count(taken.length, 'certificate')}. ${missing}\n`);
     return exitCodes.ok;
   });
 };
@@ -194,7 +195,8 @@ function rotating(verb: string, among: readonly Rotatable[]): Handler {
         endTokens: given['now'] === true,
         confirm,
       });
-      return ending(session, { finish, options, io }, (took) =>
+      const tokens = acceptedUntil === undefined ? undefined : 'tokens';
+      return ending(session, { finish, options, io, waitsFor: waitsFor ?? tokens }, (took) =>
         [
           waitsFor ? firstOf(waitsFor, took) : `Rotated in ${took}.`,
           ...(resumed.length > 0

@@ -18,7 +18,7 @@ import {
 } from '../../pki/kubeconfig.ts';
 import type { CertificateSpec } from '../../pki/types.ts';
 import { targetsOf } from '../../verbs/open/targets.ts';
-import type { Io } from '../io.ts';
+import { lastWords, type Io } from '../io.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { withSession } from '../run/session.ts';
 import type { Handler } from './command.ts';
@@ -64,7 +64,8 @@ export const kubeconfig: Handler = async ({ options: given }, io) => {
     for (const other of behind) refuseTakenNames(await readFile(other, 'utf8').catch(() => ''), text, other);
     if (file === undefined) io.stdout.write(document(text));
     else await write(file, before === undefined ? text : mergeKubeconfig(before, text, file), before);
-    io.stderr.write(
+    lastWords(
+      io,
       `${file === undefined ? '' : `Written to ${file}. `}It is ${spec.commonName}'s until ${new Date(notAfter).toISOString().slice(0, 16).replace('T', ' ')} UTC.\n`,
     );
     return exitCodes.ok;

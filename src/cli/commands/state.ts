@@ -6,6 +6,7 @@ import { readInventory } from '../../pki/state-files.ts';
 import { decryptState, encryptState } from '../../verbs/open/state.ts';
 import { pullState, type Pulled } from '../../verbs/pull-state.ts';
 import { pushState } from '../../verbs/state-copies.ts';
+import { lastWords } from '../io.ts';
 import { askKeys, askPassphrase } from '../ask/backup-keys.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { withSession } from '../run/session.ts';
@@ -20,7 +21,8 @@ export const push: Handler = async ({ options: given }, io) => {
     const lock = session.cluster.backup ?? { passphrase: await askPassphrase('new', { options, io }) };
     const hosts = await pushState(session, lock);
     const ms = await session.end();
-    io.stderr.write(
+    lastWords(
+      io,
       `Done in ${seconds(ms)}: ${list(hosts)} ${hosts.length === 1 ? 'has' : 'have'} a copy. On another machine: slipway state pull\n`,
     );
     return exitCodes.ok;
@@ -40,7 +42,7 @@ export const pull: Handler = async ({ options: given }, io) => {
   return withSession('state pull', { options, io }, async (session) => {
     const pulled = await pullState(session, ({ name, wantsPassphrase }) => askKeys(name, { options, io, identity, wantsPassphrase }));
     const ms = await session.end();
-    io.stderr.write(`Done in ${seconds(ms)}: ${outcomes[pulled]}\n`);
+    lastWords(io, `Done in ${seconds(ms)}: ${outcomes[pulled]}\n`);
     return exitCodes.ok;
   });
 };
@@ -50,7 +52,8 @@ export const encrypt: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const { directory, cluster } = await ownDirectory(options.file);
   const done = await encryptState(directory, { cluster, passphrase: (kind) => askPassphrase(kind, { options, io, of: 'state' }) });
-  io.stderr.write(
+  lastWords(
+    io,
     done === 'there'
       ? `${directory} is encrypted already.\n`
       : `Done: private keys and secrets in ${directory} are encrypted. Every command asks for the passphrase from now on; without it they are lost.\n`,
@@ -63,7 +66,8 @@ export const decrypt: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const { directory, cluster } = await ownDirectory(options.file);
   const done = await decryptState(directory, { cluster, passphrase: () => askPassphrase('known', { options, io, of: 'state' }) });
-  io.stderr.write(
+  lastWords(
+    io,
     done === 'there'
       ? `${directory} is not encrypted.\n`
       : `Done: private keys and secrets in ${directory} lie in the clear, for your user alone.\n`,

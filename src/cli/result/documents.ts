@@ -137,6 +137,11 @@ export const documents = {
     hosts: texts.describe('The hosts that were changed.'),
     steps: z.int().describe('How many steps were done.'),
     pending: z.int().optional().describe('Steps that the cluster file wants besides, and that are left to apply.'),
+    leftOut: texts.optional().describe('Hosts that could not be reached, and phases that were skipped, in words.'),
+    waitsFor: z
+      .enum(['signatures', 'pods', 'tokens'])
+      .optional()
+      .describe('A rotation is not over: certificates must be signed elsewhere, pods restarted, or their tokens replaced.'),
     seconds,
     log: text.describe('The log of the run, on this machine.'),
   }).describe('What a command that changes hosts has done.'),

@@ -3,7 +3,7 @@ import type { Finish } from '../../engine/pipeline.ts';
 import { hostsOf } from '../../engine/plan.ts';
 import type { Carried } from '../../verbs/run.ts';
 import type { GlobalOptions } from '../commands/options.ts';
-import type { Io } from '../io.ts';
+import { lastWords, type Io } from '../io.ts';
 import type { CommandSession } from '../run/session.ts';
 import { seconds } from '../style.ts';
 import type { Document } from './documents.ts';
@@ -11,17 +11,19 @@ import { exitCodes } from './exit-code.ts';
 import { asDocument } from './formatted.ts';
 
 export interface Ending {
-  finish: Finish;
+  finish: Finish & Partial<Pick<Carried, 'without'>>;
   options: Pick<GlobalOptions, 'output'>;
   io: Io;
   /** How many steps the cluster file wants besides, where the verb leaves them to apply. */
   pending?: number;
+  /** Of a rotation that is not over. */
+  waitsFor?: Extract<Document, { kind: 'Run' }>['waitsFor'];
 }
 
 /** The end of every command that changes hosts: its last words, with how long it took; the same for programs; its exit code. */
 export async function ending(
   session: CommandSession,
-  { finish, options, io, pending }: Ending,
+  { finish, options, io, pending, waitsFor }: Ending,
   words: (took: string) => string,
 ): Promise<number> {
   const ms = await session.end();
@@ -30,16 +32,15 @@ export async function ending(
     const run = {
       ...{ apiVersion: 'slipway.dev/v1', kind: 'Run', cluster: session.cluster.name, command: session.verb, result: finish.kind },
       hosts: finish.kind === 'changed' ? hostsOf(finish.plan) : [],
-      ...{ steps, pending, seconds: Math.round(ms / 10) / 100, log: session.logPath },
+      ...{ steps, pending, leftOut: finish.without?.length ? finish.without : undefined, waitsFor },
+      ...{ seconds: Math.round(ms / 10) / 100, log: session.logPath },
     } satisfies Document;
     io.stdout.write(asDocument(options.output, run));
   }
   if (finish.kind === 'declined') return exitCodes.aborted;
-  io.stderr.write(`${words(seconds(ms))}\n`);
+  lastWords(io, `${words(seconds(ms))}\n`);
   if (pending)
-    io.stderr.write(
-      `The cluster file wants ${count(pending, 'more step')}, which ${pending === 1 ? 'is' : 'are'} left to slipway apply.\n`,
-    );
+    lastWords(io, `The cluster file wants ${count(pending, 'more step')}, which ${pending === 1 ? 'is' : 'are'} left to slipway apply.\n`);
   return exitCodes.ok;
 }
 

@@ -1,4 +1,4 @@
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -58,4 +58,12 @@ describe('what programs read', () => {
 test('with --quiet there is nothing but the result and errors', async () => {
   expect(await run('artifacts list -q -f FILE --arch amd64')).toMatchObject({ code: 0, err: '' });
   expect((await run('plan -q -f missing.yaml')).err).toContain('[CLUSTER_FILE_MISSING]');
+});
+
+test('a run that fails before it has events leaves none of the one before', async () => {
+  const events = join(directory, 'events');
+  await writeFile(events, '{"code":"run.finished","ok":true}\n', { mode: 0o644 });
+  await run(`plan -f missing.yaml --events ${events}`);
+  const { size, mode } = await stat(events);
+  expect([size, mode & 0o777]).toEqual([0, 0o600]);
 });
