@@ -37,12 +37,20 @@ export const START_TIMER = startTimer(BACKUP_TIMER, BACKUP_SERVICE);
 export const backupPackages = ({ backup: wanted }: Pick<Cluster, 'backup'>): readonly PackageUse[] =>
   bucketsOf(wanted?.to ?? []).length === 0 ? [] : [{ name: 'curl', provides: ['curl'] }];
 
-/** Each with the script that uploads to it. */
-const bucketsOf = (to: BackupSchedule['to']): { s3: Bucket; script: string }[] =>
-  to.flatMap((place) => (typeof place === 'string' ? [] : [place])).map(({ s3 }, i) => ({ s3, script: `${DIRECTORY}/s3-${i + 1}` }));
+interface Upload {
+  s3: Bucket;
+  /** Of its place in `backup.to`. */
+  index: number;
+  script: string;
+}
 
-function uploading({ s3, script }: { s3: Bucket; script: string }, rest: { cluster: string; keep: number }): FileSpec[] {
-  const { endpoint, bucket, prefix, region, credentialsFile, caFile, pathStyle } = s3;
+const bucketsOf = (to: BackupSchedule['to']): Upload[] =>
+  to
+    .flatMap((place, index) => (typeof place === 'string' ? [] : [{ ...place, index }]))
+    .map((bucket, i) => ({ ...bucket, script: `${DIRECTORY}/s3-${i + 1}` }));
+
+function uploading({ s3, index, script }: Upload, rest: { cluster: string; keep: number }): FileSpec[] {
+  const { endpoint, bucket, prefix, region, caFile, pathStyle } = s3;
   const [protocol, host] = endpoint.replace(/\/$/, '').split('//') as [string, string];
   const credentials = `${script}.credentials`;
   const authority = `${script}.ca`;
@@ -58,8 +66,8 @@ function uploading({ s3, script }: { s3: Bucket; script: string }, rest: { clust
     path: pathStyle ? `/${bucket}` : '',
   };
   return [
-    { path: credentials, from: { ref: `credentials:${credentialsFile}`, secret: true } },
-    ...(caFile === undefined ? [] : [{ path: authority, from: { ref: `file:${caFile}` } } satisfies FileSpec]),
+    { path: credentials, from: { ref: `credentials:${index}`, secret: true } },
+    ...(caFile === undefined ? [] : [{ path: authority, from: { ref: `file:${index}` } } satisfies FileSpec]),
     { path: script, from: { template: 'backup/s3.sh.hbs', data }, mode: '0700' },
   ];
 }

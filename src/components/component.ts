@@ -130,7 +130,8 @@ export interface ManifestSpec {
 
 /**
  * `authority:NAME`: the certificates of an authority that are accepted; `signer:NAME` and `authority-key:NAME`: the one that signs, and its key; `document:NAME`:
- * made once per cluster and kept by the operator; `file:PATH` and `credentials:PATH`: what the cluster file names on the operator's machine.
+ * made once per cluster and kept by the operator; `file:N` and `credentials:N`: what place N of `backup.to` names on the operator's machine, where
+ * its path is another one in every checkout.
  */
 export type Reference = PublicReference | SecretReference;
 export type PublicReference =

@@ -14,8 +14,8 @@ export async function readBackupFiles({ cluster, locate }: Pick<LoadedCluster, '
     if (typeof place === 'string') continue;
     const { credentialsFile, caFile } = place.s3;
     const at = (field: string): Where => locate(['spec', 'backup', 'to', index, 's3', field], false);
-    files.set(`credentials:${credentialsFile}`, accessKey(await read(credentialsFile, at('credentialsFile')), at('credentialsFile')));
-    if (caFile !== undefined) files.set(`file:${caFile}`, await read(caFile, at('caFile')));
+    files.set(`credentials:${index}`, accessKey(await read(credentialsFile, at('credentialsFile')), at('credentialsFile')));
+    if (caFile !== undefined) files.set(`file:${index}`, await read(caFile, at('caFile')));
   }
   return files;
 }

@@ -37,9 +37,11 @@ describe('scheduled backups', () => {
   test('go to a bucket with an access key that no plan shows, and that leaves the hosts with it', () => {
     const place = 's3: { endpoint: "https://minio.example.com:443", bucket: spare, prefix: a/b, credentialsFile: /keys, pathStyle: false }';
     const context = contextOf(`  backup: { recipients: [${KEY}], to: [/srv/backup, { ${place} }] }`);
-    const ownFiles = new Map([['credentials:/keys', Buffer.from('id\nhidden\n')]]);
+    const ownFiles = new Map([['credentials:1', Buffer.from('id\nhidden\n')]]);
     const { steps } = makePlan(only(backup), { ...context, ownFiles }, {});
     expect(JSON.stringify(steps)).not.toContain('hidden');
+    // It is another one in every checkout.
+    expect(JSON.stringify(steps)).not.toContain('/keys');
     const scripts = steps.flatMap(({ action }) => (action.kind === 'file' && 'text' in action.content ? [action.content.text] : []));
     expect(
       scripts.filter(
@@ -48,7 +50,7 @@ describe('scheduled backups', () => {
     ).toHaveLength(1);
     const states = running(statesAfter(steps, {}));
     expect(makePlan(only(backup), { ...context, ownFiles, states }, states).steps).toEqual([]);
-    const other = new Map([['credentials:/keys', Buffer.from('id\nnew\n')]]);
+    const other = new Map([['credentials:1', Buffer.from('id\nnew\n')]]);
     expect(makePlan(only(backup), { ...context, ownFiles: other, states }, states).steps.map(({ id }) => id)).toEqual([
       'cp-1/backup/file/etc/slipway/backup/s3-1.credentials',
     ]);

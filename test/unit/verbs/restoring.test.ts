@@ -33,7 +33,7 @@ describe('a restore', () => {
   test('goes on without the access key of a bucket, and leaves hosts the one that they have', async () => {
     const fresh = contextOf(BUCKET);
     await expect(gathered(fresh, {})).rejects.toMatchObject({ code: 'BACKUP_FILE_UNREADABLE' });
-    const running = installed({ ...fresh, ownFiles: new Map([['credentials:/gone', Buffer.from('id\nsecret\n')]]) }).context;
+    const running = installed({ ...fresh, ownFiles: new Map([['credentials:0', Buffer.from('id\nsecret\n')]]) }).context;
     for (const found of [fresh, running]) {
       const { context, warnings } = await gathered(found, { restoring: true });
       expect(warnings).toEqual([expect.stringContaining('/gone, which the hosts need for their backups, cannot be read')]);
