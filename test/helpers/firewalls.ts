@@ -37,12 +37,14 @@ const hosts = Object.keys(FIREWALLS);
 const FIREWALLED = `{ ${FINGERPRINT}
 } | grep -v -E '^net[.]ipv[46][.]conf[.]host0[.]accept_(redirects|source_route) '`;
 
-/** Has our own script reload firewalld, as when others are admitted. Where that flushes the rules of all, kube-proxy must be another one afterwards. */
+/** Has our own script reload firewalld, as when others are admitted. Where that flushes the rules of all, kube-proxy must be another one afterwards. Our watcher would race with it. */
 const OWN_RELOAD = `set -e
+systemctl stop slipway-forwarding
 was=$(systemctl show -P InvocationID kube-proxy)
 iptables -w -N CANARY && echo other >/run/slipway/firewalld && ${LET_IN}
 until [ -z "$(systemctl show -P Job kube-proxy)" ]; do sleep 0.2; done
-iptables -w -X CANARY 2>/dev/null || [ "$(systemctl show -P InvocationID kube-proxy)" != "$was" ]`;
+iptables -w -X CANARY 2>/dev/null || [ "$(systemctl show -P InvocationID kube-proxy)" != "$was" ]
+systemctl start slipway-forwarding`;
 
 /** Declares the tests: hosts of a Debian release, each with another firewall, become a cluster and are given back. */
 export function firewallTests(name: string, release: string, roles: Readonly<Record<string, string>> = {}): void {

@@ -202,7 +202,7 @@ describe('addons of the cluster file', () => {
     await lab.kubectl('-n kube-system rollout status deployment/metrics-server --timeout=120s');
     const top = await lab.on(
       'cp-1',
-      'export KUBECONFIG=/etc/kubernetes/admin.conf; n=0; until /opt/slipway/bin/kubectl top nodes --no-headers 2>&1 | tee /tmp/top | grep -q ^w-1; do n=$((n+1)); [ $n -lt 60 ] || break; sleep 1; done; cat /tmp/top; rm /tmp/top',
+      'export KUBECONFIG=/etc/kubernetes/admin.conf; n=0; until /opt/slipway/bin/kubectl top nodes --no-headers 2>&1 | tee /tmp/top | grep -c [0-9]Mi | grep -qx 2; do n=$((n+1)); [ $n -lt 60 ] || break; sleep 1; done; cat /tmp/top; rm /tmp/top',
     );
     expect(top.split('\n').map((line) => line.split(/\s+/)[0])).toEqual(['cp-1', 'w-1']);
     for (const line of top.split('\n')) expect(line).toMatch(/^\S+ +\d+m +\d+% +\d+Mi +\d+%/);

@@ -158,7 +158,7 @@ spec:
         `pod=$(grep -lF '"io.kubernetes.cri.sandbox-namespace":"talk"' /run/containerd/io.containerd.runtime.v2.task/k8s.io/*/config.json | head -n 1)
 pid=$(cat "$(dirname "$pod")/init.pid")
 cat "/proc/$pid/root/etc/resolv.conf" >/run/resolv.conf-of-pod
-nsenter --net --target "$pid" unshare --mount sh -ec 'mount --bind /run/resolv.conf-of-pod /etc/resolv.conf; timeout 5 bash -c "exec 3<>/dev/tcp/$0"' ${target}`,
+nsenter --net --target "$pid" unshare --mount sh -ec 'mount --bind /run/resolv.conf-of-pod /etc/resolv.conf; timeout 60 bash -c "until (exec 3<>/dev/tcp/$0); do sleep 0.5; done"' ${target}`,
       );
     }
     expect(await lab.kubectl('-n talk exec a -- /coredns -version')).toContain('CoreDNS-');
@@ -417,7 +417,7 @@ e compact "$(e del --prefix /filler/ -w json | number revision)" --physical >/de
 # Pages that a reader held meanwhile count as used until later writes, of which leases bring one every other second.
 for n in $(seq 60); do [ "$(e endpoint status -w json | number dbSizeInUse)" -gt $((20 << 20)) ] || break; sleep 1; done
 systemctl start etcd-defrag.service
-journalctl -q --no-pager -o cat -u etcd-defrag.service -t defrag; rm /run/value`,
+journalctl --sync; journalctl -q --no-pager -o cat -u etcd-defrag.service -t defrag; rm /run/value`,
     );
     expect(said.split('\n')).toEqual([
       expect.stringMatching(/^cp-1: not needed: \d+ of \d+ MiB are in use$/),

@@ -24,7 +24,8 @@ trap 'exit 143' HUP INT TERM PIPE
 mkdir -p "$GIVING/files" && cd "$GIVING/files" || exit 1
 (umask 077; printf '%s\n' "$CERTIFICATE" "$KEY" >../identity)
 chown 65534:65534 ../identity
-setpriv --reuid=65534 --regid=65534 --clear-groups --no-new-privs timeout 14400 openssl s_server -accept 0 -WWW -cert ../identity -key ../identity >../log 2>&1 </dev/null &
+# Without --foreground, the timeout of uutils 0.2 passes no signal on.
+setpriv --reuid=65534 --regid=65534 --clear-groups --no-new-privs timeout --foreground 14400 openssl s_server -accept 0 -WWW -cert ../identity -key ../identity >../log 2>&1 </dev/null &
 s_pid=$!
 s_i=0
 until s_port=$(sed -n 's/^ACCEPT.*:\([0-9]*\)$/\1/p' ../log) && [ -n "$s_port" ]; do
