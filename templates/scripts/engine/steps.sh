@@ -37,10 +37,13 @@ s_owned="|$(tr '\n' '|' <"$VAR/owned" 2>/dev/null)"
 own() {
   case "$s_owned" in *"|$1|"*) return 0 ;; esac
   case $1 in "$OPT"/*) s_append "$VAR/owned" "$1"; return 0 ;; esac
-  if [ -d "$1" ] && [ ! -L "$1" ]; then
+  if [ "$1" = "$OPT" ]; then
+    # What is ours there is known by its name. A delivery may just have made it: then there is nothing to put back.
+    s_b=$(stat -Lc '%a %u:%g' "$1" 2>/dev/null) || :
+    case $s_b in '' | '755 0:0') ;; *) s_append "$VAR/before/directories" "$s_b $1" ;; esac
+  elif [ -d "$1" ] && [ ! -L "$1" ]; then
     s_append "$VAR/before/directories" "$(stat -c '%a %u:%g' "$1") $1"
-    # What is ours in OPT is known by its name, and deliveries are at work there.
-    if [ "$1" = "$OPT" ]; then :; elif [ -z "$(ls -A "$1")" ]; then s_append "$VAR/before/empty" "$1"; else s_append "$VAR/before/entries" "$(find "$1/" -maxdepth 1)"; fi
+    if [ -z "$(ls -A "$1")" ]; then s_append "$VAR/before/empty" "$1"; else s_append "$VAR/before/entries" "$(find "$1/" -maxdepth 1)"; fi
   elif [ -e "$1" ] || [ -L "$1" ]; then s_b="$VAR/before/files$1"; mkdir -p "${s_b%/*}"; rm -rf "$s_b"; s_duplicate "$1" "$s_b"; fi
   s_append "$VAR/owned" "$1"
 }
