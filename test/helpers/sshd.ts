@@ -62,6 +62,8 @@ export async function startSshd(
       `AuthorizedKeysFile ${join(directory, 'authorized_keys')}`,
       `PidFile ${join(directory, 'pid')}`,
       'StrictModes no',
+      // Bash takes itself for the first shell of a session otherwise, and runs the .bashrc of whoever runs the tests: half a second each time, with pyenv in it.
+      'SetEnv SHLVL=1',
       'PermitRootLogin yes',
       'PasswordAuthentication no',
       'KbdInteractiveAuthentication no',
@@ -97,7 +99,9 @@ export async function startSshd(
 
 /** Writes `path` and `path.pub`. */
 export async function generateKey(path: string, type: string, passphrase = ''): Promise<void> {
-  await exec('ssh-keygen', ['-q', '-t', type, '-N', passphrase, '-C', 'slipway-test', '-f', path]);
+  // As small and as weakly locked as is still taken: tests make them by the dozen.
+  const cheaply = ['-a', '1', ...(type === 'rsa' ? ['-b', '2048'] : [])];
+  await exec('ssh-keygen', ['-q', '-t', type, ...cheaply, '-N', passphrase, '-C', 'slipway-test', '-f', path]);
 }
 
 export async function freePort(): Promise<number> {

@@ -1,6 +1,6 @@
 import { mkdir, readFile, readdir, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import ts from 'typescript';
+import { transform } from 'esbuild';
 import { packageRoot } from '../../../src/base/package-root.ts';
 
 /** Compiles rooms of src/ to plain JavaScript under `directory`, for child processes that are to be killed. */
@@ -10,17 +10,10 @@ export async function compileRooms(rooms: readonly string[], directory: string):
   for (const room of rooms) {
     const source = join(packageRoot(), 'src', room);
     for (const file of (await readdir(source, { recursive: true })).filter((name) => name.endsWith('.ts'))) {
-      const { outputText } = ts.transpileModule(await readFile(join(source, file), 'utf8'), {
-        compilerOptions: {
-          target: ts.ScriptTarget.ES2023,
-          module: ts.ModuleKind.ESNext,
-          rewriteRelativeImportExtensions: true,
-          verbatimModuleSyntax: true,
-        },
-      });
+      const { code } = await transform(await readFile(join(source, file), 'utf8'), { loader: 'ts', target: 'node20' });
       const target = join(directory, room, file.replace(/\.ts$/, '.js'));
       await mkdir(dirname(target), { recursive: true });
-      await writeFile(target, outputText);
+      await writeFile(target, code.replaceAll(/("\.[^"]+)\.ts"/g, '$1.js"'));
     }
   }
 }

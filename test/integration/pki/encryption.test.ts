@@ -8,6 +8,7 @@ import { main } from '../../../src/cli/main.ts';
 import { openState, type State } from '../../../src/pki/state.ts';
 import { decryptState, encryptState, openAnyState } from '../../../src/verbs/open/state.ts';
 import { fakeIo } from '../../unit/init/io.ts';
+import './cheap-passphrases.mjs';
 import { compileRooms } from './compile.ts';
 
 const PASSPHRASE = 'correct horse battery staple';
@@ -118,7 +119,7 @@ test('a directory whose encryption or decryption was killed has all of it, and t
     const [, signal] = (await once(child, 'close')) as [number | null, string | null];
     return signal === 'SIGKILL';
   };
-  // In the middle of the first file, and of a later one. A passphrase takes its time, each time.
+  // In the middle of the first file, and of a later one.
   for (const { mode, from, points } of [
     { mode: 'encrypt', from: plain, points: [25, 31] },
     { mode: 'decrypt', from: encrypted, points: [18, 24] },
@@ -136,4 +137,4 @@ test('a directory whose encryption or decryption was killed has all of it, and t
   }
   await decryptState(encrypted, { cluster: 'prod', passphrase });
   expect(await inTheClear(encrypted)).toEqual(PRIVATE);
-}, 180_000);
+});

@@ -56,6 +56,7 @@ const modes = {
     console.log(operations);
   },
   async encrypt() {
+    await import('./cheap-passphrases.mjs');
     const { newCipher } = await import(join(rooms, 'backup/state-cipher.js'));
     const { keyFile, cipher } = await newCipher(process.env.PASSPHRASE);
     const state = await openState(directory, { cluster: 'prod' });
