@@ -56,16 +56,20 @@ export function parseHostList(text: string): HostList {
 
 /** A column, or a table that begins with addresses and names in either order (as /etc/hosts does), as one line of hosts. */
 export function hostsOfLines(text: string): string {
-  return text
+  const lines = text
     .split(/[\r\n]+/)
-    .map((line) => {
-      const plain = line.replace(/(?:^|\s)#.*/, '').trim();
-      const [one = '', other = ''] = plain.split(/\s+/);
-      const [address, name] = isIPv4(one) ? [one, other] : [other, one];
-      const isPair = isIPv4(address) && !isIPv4(name) && nodeNameComplaint(name) === undefined;
-      return isPair ? `${name}=${address}` : plain.replaceAll(/\s+/g, ' ');
-    })
+    .map((line) => line.replace(/(?:^|\s)#.*/, '').trim())
     .filter((line) => line !== '')
+    .map((line) => line.split(/\s+/));
+  return lines
+    .map((columns) => {
+      const [one = '', other = '', ...more] = columns;
+      const [address, name] = isIPv4(one) ? [one, other] : [other, one];
+      // A single line of many words is a list, as one would type it.
+      const isRow = lines.length > 1 || more.length === 0;
+      const isPair = isRow && isIPv4(address) && !/^[\d.-]+$/.test(name) && nodeNameComplaint(name) === undefined;
+      return isPair ? `${name}=${address}` : columns.join(' ');
+    })
     .join(' ');
 }
 

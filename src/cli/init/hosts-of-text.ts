@@ -1,4 +1,5 @@
 import { parse } from 'yaml';
+import { sshAddress } from '../../config/fields.ts';
 import { nodeNameComplaint } from '../../config/syntax.ts';
 import { expand, type HostEntry } from './hosts-input.ts';
 
@@ -14,17 +15,24 @@ interface Group {
  * The hosts that a file of another tool names: an Ansible inventory (INI or YAML; kubespray and kubeasz have one), a file of k0sctl, or ssh_config.
  * Undefined when it is none of them.
  */
-export function hostsOfText(text: string): HostEntry[] | undefined {
+export function hostsOfText(given: string): HostEntry[] | undefined {
+  // A terminal pastes the ends of lines as carriage returns.
+  const text = given.replaceAll(/\r\n?/g, '\n');
   if (/^\s*Host\s+\S/im.test(text)) return fromSshConfig(text);
   const document = yamlMapping(text);
   if (document !== undefined) return fromK0sctl(document) ?? fromInventory(yamlGroups(document));
   return /^\s*\[[\w.:-]+\]\s*$/m.test(text) || /\sansible_\w+\s*=/.test(text) ? fromInventory(iniGroups(text)) : undefined;
 }
 
-/** Only their aliases: how to reach them stays with ssh_config. */
+/** Only their aliases: how to reach them stays with ssh_config. Not patterns, nor what no cluster file could name. */
 function fromSshConfig(text: string): HostEntry[] {
-  const names = [...text.matchAll(/^\s*Host\s+(.+)$/gim)].flatMap(([, list]) => list!.trim().split(/\s+/));
-  return [...new Set(names.filter((name) => !/[*?!"]/.test(name)))].map((address) => ({ address }));
+  const names = [...text.matchAll(/^\s*Host\s+(.+)$/gim)].flatMap(([, list]) =>
+    list!
+      .replace(/(?:^|\s)#.*/, '')
+      .trim()
+      .split(/\s+/),
+  );
+  return [...new Set(names.filter((name) => sshAddress.safeParse(name).success))].map((address) => ({ address }));
 }
 
 function yamlMapping(text: string): Variables | undefined {

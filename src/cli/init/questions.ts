@@ -233,13 +233,15 @@ async function askHosts(
       },
       complete: (word) => completePath(word, home),
       pasted: (lines) => hostsOfText(lines)?.map(hostText).join(' ') ?? hostsOfLines(lines),
-      // The last word may still grow.
-      typing: (given) => typed?.(readHosts(given.replace(/[^\s,;]*$/, ''), home).hosts),
+      typing(given) {
+        // The last word may still grow. Nobody logs in to the hosts of a file before they are chosen.
+        const { hosts, fromFile } = readHosts(given.replace(/[^\s,;]*$/, ''), home);
+        if (!fromFile) typed?.(hosts);
+      },
     });
     if (text === back) return back;
     const { hosts, fromFile } = readHosts(text, home);
-    // What another file said of a host beside its address is not in the text.
-    const known = hosts.map((host) => ({ ...now?.find((before) => hostText(before) === hostText(host)), ...host }));
+    const known = hosts.map((host) => ({ ...besideText(now?.find((before) => keyOf(before) === keyOf(host))), ...host }));
     if (!fromFile || hosts.length === 1) return known;
     const picked = await person.pick({
       message: 'Which of them?',
@@ -250,6 +252,12 @@ async function askHosts(
     now = undefined;
   }
 }
+
+/** What another tool's file said of a host, and its text does not. */
+const besideText = ({ identityFile, controlPlane }: Partial<HostEntry> = {}): Partial<HostEntry> => ({
+  ...(identityFile !== undefined && { identityFile }),
+  ...(controlPlane !== undefined && { controlPlane }),
+});
 
 type Login = 'user' | 'identityFile';
 

@@ -88,15 +88,27 @@ spec:
 });
 
 test('ssh_config gives its aliases, and leaves to ssh how to reach them', () => {
-  const text = 'Host *\n  User me\nHost web db\n  HostName 10.0.0.1\nhost db-2 *.example.com !x\n';
+  const text = 'Host *\n  User me\nHost web db # at home\n  HostName 10.0.0.1\nhost db-2 *.example.com !x work:db ? "a"\n';
   expect(hostsOfText(text)).toEqual([{ address: 'web' }, { address: 'db' }, { address: 'db-2' }]);
+});
+
+test.each([
+  '[masters]\ncp1 ansible_host=10.0.0.11\n[workers]\nw1 ansible_host=10.0.0.21\n',
+  'spec:\n  hosts:\n    - ssh: { address: 10.0.0.11 }\n    - ssh: { address: 10.0.0.21 }\n',
+])('%j has all its hosts when a terminal has pasted it', (text) => {
+  expect(hostsOfText(text.replaceAll('\n', '\r'))?.map(({ address }) => address)).toEqual(['10.0.0.11', '10.0.0.21']);
 });
 
 test.each(['hello', '10.0.0.1\n10.0.0.2\n', ''])('%j is no such file', (text) => {
   expect(hostsOfText(text)).toBeUndefined();
 });
 
+test.each(['10.0.0.11 10.0.0.21-23', '10.0.0.11 w1.example.com w2.example.com'])('the line %j is pasted as it would be typed', (line) => {
+  expect(hostsOfLines(`${line}\r`)).toBe(line);
+});
+
 test('lines become a list of hosts, with names where there are any', () => {
+  expect(hostsOfLines('10.0.0.1 cp-1')).toBe('cp-1=10.0.0.1');
   expect(hostsOfLines('10.0.0.1\r\n10.0.0.2\r\n')).toBe('10.0.0.1 10.0.0.2');
   expect(hostsOfLines('# hosts\n10.0.0.1 cp-1 cp-1.example.com\nw-1\t10.0.0.2   # small\n\nroot@10.0.0.3')).toBe(
     'cp-1=10.0.0.1 w-1=10.0.0.2 root@10.0.0.3',

@@ -365,6 +365,28 @@ c ansible_host=10.0.0.12
     ]);
     expect(readFileSync(file(), 'utf8')).toContain('- { name: b, address: 10.0.0.11, ssh: { identityFile: ~/.ssh/b } }');
   });
+
+  test('nobody logs in to a host of a file before it is chosen', async () => {
+    const inventory = join(directory, 'hosts.ini');
+    writeFileSync(inventory, '[all]\n10.0.0.11\n10.0.0.12\n');
+    const probe = hosts();
+    await run({ 'Hosts:': [inventory], 'Which of them?': [['10.0.0.12']] }, { probe });
+    expect(probe.looks).toEqual([['10.0.0.12']]);
+  });
+
+  test('a host of a file keeps its key and its role when its name is corrected', async () => {
+    const inventory = join(directory, 'hosts.ini');
+    writeFileSync(
+      inventory,
+      '[masters]\nm ansible_host=10.0.0.13 ansible_ssh_private_key_file=~/.ssh/m\n[workers]\n10.0.0.11\n10.0.0.12\n',
+    );
+    await run({ 'Hosts:': [inventory, '10.0.0.13 10.0.0.11 10.0.0.12'], [SUMMARY]: ['hosts'] });
+    expect(written().hosts.map(({ name, roles, ssh }) => [name, roles[0], ssh.identityFile])).toEqual([
+      ['node-13', 'control-plane', expect.stringContaining('.ssh/m')],
+      ['node-11', 'worker', undefined],
+      ['node-12', 'worker', undefined],
+    ]);
+  });
 });
 
 describe('host keys that are not known', () => {
