@@ -8,8 +8,8 @@ import type { Action } from './step.ts';
 /** What of a failed step's output is worth showing, what it points to, and the code of what it is, where it is known. */
 export type Explain = (evidence: string) => { evidence: string; hint?: string; code?: string };
 
-/** The system's words, and GNU tar's for a write that only the beginning of found room: those do not give the system's reason. */
-const FULL = /no space left on device|disk quota exceeded|wrote only \d+ of \d+ bytes/i;
+/** The system's words; GNU tar's for a write that only the beginning of found room, and apt's before it fetches: those do not give the system's reason. */
+const FULL = /no space left on device|disk quota exceeded|wrote only \d+ of \d+ bytes|don't have enough free space/i;
 
 /** The system's words to root about immutable files and read-only file systems. */
 const PROTECTED = /operation not permitted|read-only file system/i;

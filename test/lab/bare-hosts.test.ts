@@ -91,7 +91,7 @@ describe('what is refused before anything is changed', () => {
       knownHosts,
       known.replace(new RegExp(`^(${address.replaceAll('.', '\\.')}) ssh-ed25519 \\S+`, 'm'), `$1 ssh-ed25519 ${other}`),
     );
-    const logins = await lab.on('w-1', 'journalctl -q -o cat -t sshd | grep -c Accepted || :');
+    const logins = await lab.on('w-1', 'journalctl --sync; journalctl -q -o cat -t sshd | grep -c Accepted || :');
     try {
       const { exitCode, stderr } = await lab.slipway('apply', '--yes');
       expect(exitCode).toBe(4);
@@ -102,7 +102,7 @@ describe('what is refused before anything is changed', () => {
       await writeFile(knownHosts, known);
     }
     // One login more: the one that counts.
-    expect(Number(await lab.on('w-1', 'journalctl -q -o cat -t sshd | grep -c Accepted || :'))).toBe(Number(logins) + 1);
+    expect(Number(await lab.on('w-1', 'journalctl --sync; journalctl -q -o cat -t sshd | grep -c Accepted || :'))).toBe(Number(logins) + 1);
     expect(before).not.toContain(other);
     await expectUntouched();
   });

@@ -2,6 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { errorsIn, watchedApply } from '../helpers/apply.ts';
+import { APT } from '../helpers/firewalls.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 import { converged, delivered } from '../helpers/scenarios.ts';
 
@@ -11,6 +12,8 @@ describe('an install onto file systems that become full', () => {
     lab = await testLab('full-disk', { hosts: 1 });
     const file = join(lab.directory, 'cluster.yaml');
     await writeFile(file, (await readFile(file, 'utf8')).replace('[control-plane, etcd]', '[control-plane, etcd, worker]'));
+    // apt would fetch it to /opt, beside the deliveries: which of both meets the end of the room would be a matter of chance.
+    await lab.on('cp-1', `${APT} haproxy >/dev/null && systemctl disable --now haproxy`);
     // Of different sizes, or they would be taken for one.
     for (const [directory, size] of Object.entries({ '/opt': '50M', '/var/lib/etcd': '60M' }))
       await lab.on('cp-1', `mkdir -p ${directory} && mount -t tmpfs -o size=${size},mode=0755 tmpfs ${directory}`);
@@ -37,10 +40,12 @@ describe('an install onto file systems that become full', () => {
 
   test('ends with one error that names /opt, with nothing half-written', async () => {
     let archives = 3;
-    const { exitCode, stderr } = await watchedApply(lab, async (event) => {
+    const { exitCode, stderr } = await watchedApply(lab, async (event, running) => {
       // The checks have passed. This one is for the next test; etcd must not have begun to write before.
       if (event.code === 'plan.made') await full('/var/lib/etcd', 1_000_000);
-      if (event.code === 'step.done' && event.step.kind === 'artefact' && --archives === 0) await full('/opt', 1_000_000);
+      if (event.code !== 'step.done' || event.step.kind !== 'artefact' || --archives !== 0) return;
+      running.kill('SIGSTOP');
+      await full('/opt', 1_000_000).finally(() => running.kill('SIGCONT'));
     });
     expect({ errors: errorsIn(stderr), stderr }).toEqual({
       errors: [expect.stringMatching(/cp-1: could not deliver \S+ \S+: no space left in \/opt\/slipway.* \[DISK_FULL\]$/)],

@@ -32,7 +32,8 @@ async function ssh(
     `UserKnownHostsFile=${made.knownHosts}`,
     'GlobalKnownHostsFile=/dev/null',
     'BatchMode=yes',
-    'ConnectTimeout=3',
+    'ConnectTimeout=60',
+    'KexAlgorithms=curve25519-sha256',
   ];
   const args = ['-F', '/dev/null', '-i', made.identityFile, ...options.flatMap((o) => ['-o', o]), `${made.user}@${address}`, command];
   const { exitCode, stdout, stderr } = await execa('ssh', args, { reject: false, input });
@@ -46,6 +47,16 @@ function numberOf(made: lab.Lab): number {
 async function stateOf(name: string, host: string): Promise<lab.LabHostStatus> {
   const [status] = await lab.labStatus({ name });
   return status!.hosts.find((h) => h.name === host)!;
+}
+
+/** A look gives sshd a second. A host that has just booted may need more, and a link that is back a moment until neighbours know each other again. */
+async function expectState(name: string, host: string, state: Partial<lab.LabHostStatus>): Promise<void> {
+  let seen = await stateOf(name, host);
+  for (let looks = 0; looks < 60 && !isDeepStrictEqual({ ...seen, ...state }, seen); looks++) {
+    await delay(250);
+    seen = await stateOf(name, host);
+  }
+  expect(seen).toMatchObject(state);
 }
 
 describe('a lab of two hosts', () => {
@@ -157,13 +168,7 @@ describe('a lab of two hosts', () => {
     ];
     for (const [change, state] of steps) {
       await change({ name, host: 'cp-1' });
-      // A link that is back needs a moment until neighbours know each other again.
-      let seen = await stateOf(name, 'cp-1');
-      for (let looks = 0; looks < 60 && !isDeepStrictEqual({ ...seen, ...state }, seen); looks++) {
-        await delay(250);
-        seen = await stateOf(name, 'cp-1');
-      }
-      expect(seen).toMatchObject(state);
+      await expectState(name, 'cp-1', state);
     }
   });
 
@@ -381,7 +386,7 @@ describe('`lab up` killed in the middle', () => {
     await killAt(moments['when the first host starts']!);
     const { exitCode, all } = await up();
     expect({ exitCode, all }).toMatchObject({ exitCode: 0 });
-    const [status] = await lab.labStatus({ name });
-    expect(status).toMatchObject({ state: 'up', hosts: [{ ssh: 'answers' }, { ssh: 'answers' }] });
+    expect(await lab.labStatus({ name })).toMatchObject([{ state: 'up', hosts: [{ name: 'cp-1' }, { name: 'w-1' }] }]);
+    for (const host of ['cp-1', 'w-1']) await expectState(name, host, { ssh: 'answers' });
   });
 });
