@@ -159,8 +159,9 @@ export interface HostsToRead {
 }
 
 /**
- * `observer`: one control plane beside the limit's hosts, whatever the state of all others; `all`: that, and every other host as far as it answers;
- * `servers`: the other hosts of the control plane and of etcd as far as they answer, be it none. `without`: hosts that are not even tried.
+ * `observer`: one control plane beside the limit's hosts, whatever the state of all others (with scheduled backups also the other servers, as far as they
+ * answer); `all`: that, and every other host as far as it answers; `servers`: the other hosts of the control plane and of etcd as far as they answer, be it none.
+ * `without`: hosts that are not even tried.
  */
 export interface Reach {
   beside: 'observer' | 'all' | 'servers';
@@ -181,9 +182,10 @@ export function hostsToRead({ hosts, ...cluster }: Cluster, limit: readonly stri
       return { needed: hosts.filter(limited), useful: hosts.filter((host) => !limited(host) && isServer(host)), observers: [] };
     const needed = hosts.filter((host) => tried(host) && (limited(host) || indispensable(host)));
     const others = hosts.filter((host) => !needed.includes(host) && tried(host));
-    return reach.beside === 'all'
-      ? { needed, useful: others, observers: [] }
-      : { needed, useful: [], observers: others.filter(({ roles }) => roles.includes('control-plane')) };
+    if (reach.beside === 'all') return { needed, useful: others, observers: [] };
+    // Any of them may make the next backup, with the copy of the cluster file that it was given last.
+    if (cluster.backup) return { needed, useful: others.filter(isServer), observers: [] };
+    return { needed, useful: [], observers: others.filter(({ roles }) => roles.includes('control-plane')) };
   }
   const forAll = hosts.some((host) => limited(host) && host.roles.includes('control-plane'));
   const needed = hosts.filter((host) => limited(host) || indispensable(host));

@@ -88,6 +88,20 @@ describe('who is read', () => {
     expect(reads(['w-1'], unaddressed)).toEqual({ needed: ['cp-1', 'w-1'], useful: [] });
   });
 
+  test('for a worker that joins or leaves, whoever may make a scheduled backup: it takes its copy of the cluster file along', () => {
+    const beside = (spec: string): string[][] => {
+      const { cluster } = contextOf(spec);
+      const hosts = cluster.hosts.map((host): Host => (host.name === 'w-2' ? { ...host, roles: ['etcd'] } : host));
+      const { useful, observers } = hostsToRead({ ...cluster, hosts }, ['w-1'], { beside: 'observer' });
+      return [useful, observers].map((some) => some.map(({ name }) => name));
+    };
+    expect(beside('')).toEqual([[], ['cp-1']]);
+    expect(beside('  backup: { recipients: [age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p] }')).toEqual([
+      ['cp-1', 'w-2'],
+      [],
+    ]);
+  });
+
   test('all who answer for the observer', () => {
     expect(reads(['cp-1'])).toEqual({ needed: ['cp-1'], useful: ['w-1', 'w-2'] });
   });
