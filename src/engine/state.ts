@@ -50,6 +50,9 @@ export type UnitActivity = Pick<UnitState, 'loaded' | 'active' | 'starting' | 'r
 
 const DOWN = ['inactive', 'failed'];
 
+/** Whether the unit runs. It goes on doing so when it is masked, or its file is gone. */
+export const isUp = (unit: UnitActivity | undefined): boolean => unit?.active === 'active' || unit?.active === 'reloading';
+
 /** Whether systemd knows the unit, and it neither runs nor is on its way up or down. */
 export const isDown = (unit: UnitActivity | undefined): boolean => unit?.loaded === true && DOWN.includes(unit.active);
 

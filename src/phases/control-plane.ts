@@ -8,7 +8,7 @@ import { knownMembers } from '../view/members.ts';
 import type { Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { rolledOut } from './rollout/index.ts';
-import { isLoaded } from './rollout/turn.ts';
+import { hasUnit } from './rollout/turn.ts';
 import { promotedStep } from './steps/step-ids.ts';
 
 export const controlPlane: Phase<Context> = {
@@ -25,7 +25,7 @@ export const controlPlane: Phase<Context> = {
  */
 export function memberLists(context: Context): Desired[] {
   return install(context, kubeApiserver)
-    .filter(({ host }) => !isEtcdMember(host) && isLoaded(context, host, API_SERVER))
+    .filter(({ host }) => !isEtcdMember(host) && hasUnit(context, host, API_SERVER))
     .map(({ inputs, ...rest }) => ({ ...rest, inputs: inputs.filter(countsAsRead) }))
     .map(oncePromoted(context))
     .flatMap(rolledOut(context));
@@ -42,7 +42,7 @@ function oncePromoted(context: Context): (installation: Installation) => Install
   const by = knownMembers(context)?.by;
   return (installation) => {
     const { host, component, inputs, start } = installation;
-    if (by === undefined || component !== kubeApiserver || !isLoaded(context, host, API_SERVER)) return installation;
+    if (by === undefined || component !== kubeApiserver || !hasUnit(context, host, API_SERVER)) return installation;
     const after = (isEtcdMember(host) ? [host] : etcdMembers(context.cluster)).map((member) => promotedStep(by, member));
     return { ...installation, inputs: inputs.map((step) => waiting(step, { after })), start: start && waiting(start, { after }) };
   };

@@ -236,7 +236,9 @@ function refuseUnknown(context: Context): void {
       code: 'ETCD_SILENT',
       category: 'refused',
       where: { host: newcomers[0]!.name },
-      hint: 'slipway status and slipway verify show what is wrong with it; bring its members up first, and take out what is gone: slipway remove HOST --dead',
+      hint:
+        `slipway status and slipway verify show what is wrong with it; bring its members up first: slipway repair --limit ${founded.map(({ name }) => name).join(',')}; ` +
+        'and take out what is gone: slipway remove HOST --dead',
     },
   );
 }

@@ -12,7 +12,7 @@ import { plannedHosts, type Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { observerOf } from './nodes.ts';
 import { rolledOut } from './rollout/index.ts';
-import { isLoaded, RESTARTS, untilRunning } from './rollout/turn.ts';
+import { hasUnit, RESTARTS, untilRunning } from './rollout/turn.ts';
 import { apiStep, flannelStoreStep, kubeletUpStep, unitStep } from './steps/step-ids.ts';
 
 export const network: Phase<Context> = {
@@ -21,9 +21,7 @@ export const network: Phase<Context> = {
   summary: 'Starts flanneld and kube-proxy on every node; batch by batch where they serve already.',
   plan(context) {
     const steps = startedWithApi(context, install(context, flanneld, kubeProxy).map(onceStoreIsMade(context))).flatMap(rolledOut(context));
-    const added = plannedHosts(context).filter(
-      (host) => isNode(host) && ![KUBELET, FLANNELD].some((unit) => isLoaded(context, host, unit)),
-    );
+    const added = plannedHosts(context).filter((host) => isNode(host) && ![KUBELET, FLANNELD].some((unit) => hasUnit(context, host, unit)));
     const names = new Set(added.map(({ name }) => name));
     const firstStarts = (unit: string): Desired[] => steps.filter((step) => starts(step, unit) && names.has(step.host));
     const late = [...firstStarts(PROXY), ...onceNodesGetSubnets(context, firstStarts(FLANNELD))];
@@ -76,7 +74,7 @@ const noteSysctls = (start: Desired): Desired => ({
  */
 function onceNodesGetSubnets(context: Context, first: readonly Desired[]): Desired[] {
   const observer = observerOf(context);
-  const hasOne = controlPlanes(context.cluster).some((host) => isLoaded(context, host, CONTROLLER_MANAGER));
+  const hasOne = controlPlanes(context.cluster).some((host) => hasUnit(context, host, CONTROLLER_MANAGER));
   if (leasesInEtcd(context.cluster) || observer === undefined || hasOne) return [];
   const given: Desired = {
     id: stepId(observer.name, kubeControllerManager.name, 'subnets'),

@@ -17,7 +17,7 @@ import { hasSettings, keysOf, linesOf, NODES_PROBE, nodesFrom, NODES_RECORD, reg
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
 import { inBursts } from './steps/in-bursts.ts';
 import { RESTART_OWN, untilDone } from './steps/manifests.ts';
-import { isLoaded } from './rollout/turn.ts';
+import { hasUnit } from './rollout/turn.ts';
 import { apiStep, readmitStep, readyStep, registerStep, reloadStep, unitStep } from './steps/step-ids.ts';
 import { tellingStep } from './steps/tell-anew.ts';
 
@@ -99,7 +99,7 @@ const hasRun = (context: Context, host: Host): boolean => unitStep(host, kubelet
 const hasNewServersOnly = oncePerContext(
   (context): boolean =>
     (context.restoring === true && unfinishedRestore(context)?.fresh === true) ||
-    !controlPlanes(context.cluster).some((host) => isLoaded(context, host, `${kubeApiserver.name}.service`)),
+    !controlPlanes(context.cluster).some((host) => hasUnit(context, host, `${kubeApiserver.name}.service`)),
 );
 
 /**

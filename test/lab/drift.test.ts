@@ -84,9 +84,10 @@ describe('drift', () => {
     await lab.ok('repair', '--yes');
   });
 
-  test('of units that only look after others is warned of, and they are started, also one whose file is gone', async () => {
+  test('of units that only look after others is warned of, and they are started, also where a file is gone: their own, or of what they need', async () => {
     const companions = ['etcd-defrag.timer', 'kube-apiserver-fence.service', 'slipway-certificates.timer'];
-    await lab.on('cp-1', `systemctl stop ${companions.join(' ')} && rm /etc/systemd/system/etcd-defrag.timer && systemctl daemon-reload`);
+    const gone = 'etcd-defrag.service kube-apiserver.service slipway-certificates.timer';
+    await lab.on('cp-1', `systemctl stop ${companions.join(' ')} && cd /etc/systemd/system && rm ${gone} && systemctl daemon-reload`);
     const { stdout } = await lab.slipway('status');
     for (const name of companions) expect(stdout).toContain(name);
 

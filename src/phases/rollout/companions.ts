@@ -6,6 +6,9 @@ import { stateOf, type Context } from '../context/context.ts';
 import type { Installation } from '../steps/install.ts';
 import { serves } from './turn.ts';
 
+/** A timer does not start before systemd has read its service, which has its name (systemd.timer(5), Unit=). */
+const withTriggered = (name: string): string[] => (name.endsWith('.timer') ? [name, name.replace(/timer$/, 'service')] : [name]);
+
 /** systemd starts them whenever it starts the component's unit, and not in between. */
 export function stoppedCompanions(context: Context, { host, component, inputs, start, companions }: Installation): Desired[] {
   if (start === undefined || !serves(context, host, start.action.name)) return [];
@@ -19,7 +22,8 @@ export function stoppedCompanions(context: Context, { host, component, inputs, s
       drift: true,
       // Behind the host's turn: one that is bound to its daemon would start that while it is to be down.
       lane: 'rollout',
-      after: inputs.map(({ id }) => id),
-      action: { kind: 'script', script: `${loadUnits(name)}\n${sh`systemctl start --no-block ${name}`}` },
+      // The daemon's own step has systemd read that again: nothing starts that is bound to a unit which is masked, or whose file was gone.
+      after: [...inputs, start].map(({ id }) => id),
+      action: { kind: 'script', script: `${loadUnits(...withTriggered(name))}\n${sh`systemctl start --no-block ${name}`}` },
     }));
 }

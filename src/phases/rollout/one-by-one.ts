@@ -32,7 +32,7 @@ import { installOn, stepsOf, type Installation, type UnitStep } from '../steps/i
 import { savedStep, servesStep, unitStep } from '../steps/step-ids.ts';
 import { afterNodes, hasTurn } from './batches.ts';
 import { answers, healthSpecOf, trialsOf } from './server-trials.ts';
-import { API_READY, isLoaded, READYZ, restarts, RESTARTS, running, serves, type Trial } from './turn.ts';
+import { API_READY, hasUnit, READYZ, restarts, RESTARTS, running, serves, type Trial } from './turn.ts';
 
 const unitOf = ({ name }: Component): string => `${name}.service`;
 const carriesApi = (component: Component): boolean => component === etcd || component === kubeApiserver;
@@ -95,7 +95,7 @@ function takesApiAway(context: Context, turns: readonly Host[]): boolean {
  * its turn as a node, which comes when the API servers serve.
  */
 export const hasGate = (context: Context, host: Host, component: Component): boolean =>
-  isLoaded(context, host, unitOf(component)) || (component === kubeApiserver && hasTurn(context, host));
+  hasUnit(context, host, unitOf(component)) || (component === kubeApiserver && hasTurn(context, host));
 
 /**
  * Another minor of etcd converts the data as soon as the last member has it, and the one before does not start with them. So it is a change of its own, which
@@ -145,7 +145,7 @@ function mended(context: Context, installation: Installation, turn: Pick<Desired
  */
 function turnsOf(context: Context): Host[] {
   const broken = (host: Host): boolean =>
-    components.some((component) => isLoaded(context, host, unitOf(component)) && !serves(context, host, unitOf(component)));
+    components.some((component) => hasUnit(context, host, unitOf(component)) && !serves(context, host, unitOf(component)));
   const hosts = plannedHosts(context);
   return [hosts.filter(isEtcdMember), hosts.filter((host) => isControlPlane(host) && !isEtcdMember(host))].flatMap((some) => [
     ...some.filter(broken),
@@ -195,7 +195,7 @@ function gate(context: Context, { host, component }: Installation, trials: reado
   return {
     id: servesStep(host, component),
     host: host.name,
-    summary: `wait until ${component.name} serves${isLoaded(context, host, unitOf(component)) ? ' again' : ''}`,
+    summary: `wait until ${component.name} serves${hasUnit(context, host, unitOf(component)) ? ' again' : ''}`,
     action: {
       kind: 'wait',
       ...(notes.length > 0 ? { before: notes.join('\n') } : {}),

@@ -1,7 +1,7 @@
 import { sh, type Shell } from '../../base/quote.ts';
 import { KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
-import { isDown, type UnitState } from '../../engine/state.ts';
+import { isDown, isUp, type UnitState } from '../../engine/state.ts';
 import type { WaitAction } from '../../engine/step.ts';
 import { stateOf, type Context } from '../context/context.ts';
 import { endedUnits } from '../issue-certificates.ts';
@@ -25,19 +25,22 @@ export const nodesFirst = ({ upgrading }: Context): boolean => upgrading?.back =
 
 const stateOfUnit = (context: Context, host: Host, unit: string): UnitState | undefined => stateOf(context, host).units[unit];
 
+/** Whether systemd takes orders for the unit. */
 export const isLoaded = (...of: Parameters<typeof stateOfUnit>): boolean => stateOfUnit(...of)?.loaded === true;
+
+/** Whether the host has the unit. One that was masked, or whose file is gone, runs on and is needed as before. */
+export const hasUnit = (...of: Parameters<typeof stateOfUnit>): boolean => isLoaded(...of) || isUp(stateOfUnit(...of));
 
 export const isStopped = (...of: Parameters<typeof stateOfUnit>): boolean => isDown(stateOfUnit(...of));
 
 export const serves = (...[context, host, unit]: Parameters<typeof stateOfUnit>): boolean =>
-  ['active', 'reloading'].includes(stateOfUnit(context, host, unit)?.active ?? '') &&
-  endedUnits(context).get(host.name)?.includes(unit) !== true;
+  isUp(stateOfUnit(context, host, unit)) && endedUnits(context).get(host.name)?.includes(unit) !== true;
 
 /** Whether the unit serves, and runs from something else than it is to run from. */
 export function restarts(context: Context, { host, start }: Installation): boolean {
   if (start === undefined) return false;
   const { name, digest } = start.action;
-  if (!isLoaded(context, host, name) || !serves(context, host, name)) return false;
+  if (!serves(context, host, name)) return false;
   const unit = stateOfUnit(context, host, name)!;
   return unit.digest !== digest || unit.replaced === true;
 }

@@ -5,7 +5,7 @@ import { controlPlanes } from '../../components/topology.ts';
 import { waiting } from '../../engine/step.ts';
 import type { Context } from '../context/context.ts';
 import type { Installation } from './install.ts';
-import { isLoaded, nodesFirst } from '../rollout/turn.ts';
+import { hasUnit, nodesFirst } from '../rollout/turn.ts';
 import { observerOf } from '../nodes.ts';
 import { addonStep, apiStep, balancerStep, servesStep, unitStep } from './step-ids.ts';
 
@@ -24,7 +24,7 @@ export function startedWithApi(context: Context, installations: readonly Install
       ...newer,
       // Others have their permissions from Kubernetes.
       ...(withApi && component === flanneld ? [addonStep(observer, 'access')] : []),
-      ...(isLoaded(context, host, API_ENDPOINT_UNIT) ? [] : [unitStep(host, apiEndpoint)]),
+      ...(hasUnit(context, host, API_ENDPOINT_UNIT) ? [] : [unitStep(host, apiEndpoint)]),
     ];
     return { host, component, ...rest, start: start && waiting(start, { after }) };
   });

@@ -14,7 +14,7 @@ import { snapshotName, snapshots, SNAPSHOTS, versionBefore, versionsRunning } fr
 import { plannedHosts, type Context } from '../context/context.ts';
 import { artefactNames } from '../deliver-artifacts.ts';
 import { neededForTurn } from '../rollout/node-gate.ts';
-import { isLoaded } from '../rollout/turn.ts';
+import { hasUnit } from '../rollout/turn.ts';
 import { deliveryStep, savedStep, unitStep } from '../steps/step-ids.ts';
 
 /** The last thing that is done before what serves gets another version of Kubernetes or etcd: everybody has all bytes, and there is something to go back to. */
@@ -24,7 +24,7 @@ export const saveEtcd: Phase<Context> = {
   summary: 'Waits until every host has all that it needs, and saves a snapshot of etcd on one member, proven as that of a backup is.',
   plan(context): Desired[] {
     const planned = plannedHosts(context);
-    const host = planned.find((each) => isEtcdMember(each) && isLoaded(context, each, `${etcd.name}.service`));
+    const host = planned.find((each) => isEtcdMember(each) && hasUnit(context, each, `${etcd.name}.service`));
     if (host === undefined || (context.upgrading === undefined && !planned.some((each) => getsOtherEtcd(context, each)))) return [];
     const to = context.versions.kubernetes;
     const running = versionsRunning(context);

@@ -8,7 +8,7 @@ import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
 import { backendOf, hasOtherBackend } from '../../phases/context/backends.ts';
 import { afterwards, memberOf } from '../../phases/remove/removal.ts';
 import { changesMinor } from '../../phases/rollout/away.ts';
-import { isLoaded } from '../../phases/rollout/turn.ts';
+import { hasUnit } from '../../phases/rollout/turn.ts';
 import { FIXED_FIELDS, witnessesOf } from '../../view/fixed.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { versionsRunning } from '../../view/upgrades.ts';
@@ -283,7 +283,7 @@ function roleChanges(context: Context): SlipwayError[] {
 /** What a host still is though the file does not say so any more. */
 function roleChange(context: Context, host: Host): SlipwayError | undefined {
   if (context.facts[host.name]?.cluster === undefined) return undefined;
-  const has = (daemon: string): boolean => isLoaded(context, host, `${daemon}.service`);
+  const has = (daemon: string): boolean => hasUnit(context, host, `${daemon}.service`);
   const had = [
     ...(!isControlPlane(host) && has('kube-apiserver') ? ['control-plane'] : []),
     ...(!isEtcdMember(host) && hasData(context, host) && has('etcd') ? ['etcd'] : []),

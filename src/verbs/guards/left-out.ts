@@ -8,7 +8,7 @@ import type { Host } from '../../config/cluster.ts';
 import type { Step } from '../../engine/step.ts';
 import { isBare, plannedHosts, type Context } from '../../phases/context/context.ts';
 import { leftUnlabelled, observerOf } from '../../phases/nodes.ts';
-import { isLoaded } from '../../phases/rollout/turn.ts';
+import { hasUnit } from '../../phases/rollout/turn.ts';
 import { unitStep } from '../../phases/steps/step-ids.ts';
 import { etcdHasData, quorumOf } from '../../view/members.ts';
 import { nodesThatHadApi, registeredNodes } from '../../view/nodes.ts';
@@ -61,7 +61,7 @@ export function refuseWithoutFounders(steps: readonly Step[], context: Context):
   const ids = new Set(steps.map(({ id }) => id));
   const starts = (component: Component): boolean => planned.some((host) => ids.has(unitStep(host, component)));
   const isLeftOut = (host: Host): boolean =>
-    !planned.includes(host) && isBare(context, host) && !isLoaded(context, host, 'kube-apiserver.service');
+    !planned.includes(host) && isBare(context, host) && !hasUnit(context, host, 'kube-apiserver.service');
   const members = etcdMembers(context.cluster);
   const absent = members.filter(isLeftOut);
   const quorum = quorumOf(members.length);

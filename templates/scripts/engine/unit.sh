@@ -30,7 +30,8 @@ s_unit() {
 $(systemctl show -p LoadState,NeedDaemonReload,FragmentPath,ActiveState,MainPID "$s_name")
 END
   [ "$s_load $s_reload" = 'loaded no' ] && [ "$s_path" -ef "$s_file" ] &&
-    { [ $# = 0 ] || ! systemctl show -p NeedDaemonReload "$@" | grep -q yes; } || systemctl daemon-reload
+    { [ $# = 0 ] || ! systemctl show -p LoadState,NeedDaemonReload "$@" | grep -qvxe '' -e LoadState=loaded -e NeedDaemonReload=no; } ||
+    systemctl daemon-reload
   SYSTEMD_OFFLINE=1 systemctl --quiet enable "$s_name"
 }
 s_restart() {

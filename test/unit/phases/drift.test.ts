@@ -103,6 +103,12 @@ describe('drift', () => {
       expect(drift(cluster({ hosts, now: `  components: { ${of}: { args: { log-format: json } } }` }))).toEqual([START]);
     });
 
+    test('is started when systemd has read its daemon again', () => {
+      const unread: Change = (state) => unit(`${of}.service`, { loaded: false })(companion({ active: 'inactive' })(state));
+      const steps = stepsOf(cluster({ hosts: { 'cp-1': unread } }));
+      expect(steps.find(({ id }) => id.endsWith(`/companion/${name}`))!.needs).toContain(`cp-1/${of}/unit`);
+    });
+
     test.each<[string, Change]>([
       ['it runs', companion({ active: 'active' })],
       ['it is about to', companion({ active: 'inactive', starting: true })],

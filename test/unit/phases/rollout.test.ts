@@ -73,6 +73,21 @@ describe('what serves', () => {
     expect(stuck(steps)).toEqual([]);
   });
 
+  test('has the same turns when hands have masked it, or taken its file from systemd, while it runs', () => {
+    const unloaded = (state: HostState): HostState => ({
+      ...state,
+      units: Object.fromEntries(Object.entries(state.units).map(([name, unit]) => [name, { ...unit, loaded: false }])),
+    });
+    const flags = FLAGS.replace('components: { ', '$&kubelet: { args: { v: 2 } }, ');
+    const turns = (steps: readonly Step[]) => steps.filter(({ id }) => /(etcd|kube-apiserver|kubelet)\/(unit|serves)$/.test(id));
+    const [usual, masked] = [{}, { 'w-1': unloaded }].map((change) => stepsOf(controlPlanes(flags, change)));
+    const shape = (steps: readonly Step[]) =>
+      turns(steps).map(({ id, lane, change, action, effect }) => ({ id, lane, change, action, effect }));
+    expect(shape(masked!)).toEqual(shape(usual!));
+    expect(early(masked!, ['cp-1/etcd/serves', 'w-1/etcd/unit', 'w-1/etcd/serves', 'w-2/etcd/unit'])).toEqual([]);
+    expect(stuck(masked!)).toEqual([]);
+  });
+
   test.each(COMPONENTS)('waits for nothing but %s when that alone has another setting', (name) => {
     const steps = stepsOf(controlPlanes(`  components: { ${name}: { args: { some-flag: 7 } } }`));
     const units = HOSTS.flatMap((host) => [`${host}/${name}/unit`, `${host}/${name}/serves`]);
@@ -221,7 +236,21 @@ describe('no steps wait for each other', () => {
     'w-2': (state: HostState) => member('w-2')(anew(state)),
   };
 
+  /** Every unit runs on, masked or without its file; but for one, which is stopped. */
+  const unloadedBut = (stopped: string): typeof all => {
+    const change = (state: HostState): HostState => {
+      const units = Object.entries(everythingDiffers(state).units).map(([name, found]) => [name, { ...found, loaded: false }] as const);
+      return { ...state, units: { ...Object.fromEntries(units), [stopped]: { ...state.units[stopped]!, active: 'inactive' } } };
+    };
+    return { 'cp-1': change, 'w-1': change, 'w-2': change };
+  };
+
   test.each<[string, Context, typeof apply]>([
+    ...['kubelet', 'flanneld', 'api-endpoint', 'containerd', 'kube-apiserver'].map((name): [string, Context, typeof apply] => [
+      `when ${name} is stopped, and systemd has lost the files of all others`,
+      controlPlanes(FLAGS, unloadedBut(`${name}.service`)),
+      apply,
+    ]),
     ['when everything differs', controlPlanes(FLAGS, all), apply],
     ['when everything differs, and is drift', controlPlanes('', all), repair],
     ['when a control plane is new', controlPlanes(FLAGS, joining), apply],
