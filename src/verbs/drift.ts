@@ -26,14 +26,19 @@ export interface Comparison {
   notCompared: string[];
 }
 
+export const nothingCompared = ({ cluster }: Context): Comparison => ({
+  drift: [],
+  pending: undefined,
+  notCompared: cluster.hosts.map(({ name }) => name),
+});
+
 /** What somebody changed on the hosts, as far as they were read. */
 export function driftOf({ context: read, states }: Gathered<Context>): Comparison {
   // Another version is no drift, and left to upgrade.
   const context = keepingVersions({ ...read, ...read.asked });
   const { cluster, unread = [] } = context;
   // Without its address no file is known that names it.
-  if (unread.some(({ host }) => isIndispensable(cluster, host)))
-    return { drift: [], pending: undefined, notCompared: cluster.hosts.map(({ name }) => name) };
+  if (unread.some(({ host }) => isIndispensable(cluster, host))) return nothingCompared(context);
   const judged = ({ steps }: Plan): Plan['steps'] => steps.filter(({ host, accompanies }) => host !== OPERATOR && !accompanies);
   const drift = judged(makePlan(repair, { ...keepingWhatIsThere(context), keepsSpecifications: true }, states));
   const mended = new Set(drift.map(({ id }) => id));

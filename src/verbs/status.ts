@@ -5,10 +5,14 @@ import { DAY } from '../base/time.ts';
 import { count } from '../base/words.ts';
 import { certificates, firstEnds, SOON } from '../checks/verify/certificates.ts';
 import { NO_QUORUM } from '../checks/verify/etcd.ts';
+import { judgeSysctls } from '../checks/verify/forwarding.ts';
 import type { Answer } from '../checks/verify/index.ts';
+import { verdict } from '../checks/verify/verify.ts';
 import { asFarAsKnown, declarations } from '../components/declare.ts';
+import { isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Gathered } from '../engine/pipeline.ts';
+import { isUp } from '../engine/state.ts';
 import type { Context } from '../phases/context/context.ts';
 import { knownName, nodeOf } from '../phases/context/known-nodes.ts';
 import { keepingSettings } from '../phases/context/keeping.ts';
@@ -16,7 +20,7 @@ import { backupsFrom, STATE_BEHIND } from '../view/backups.ts';
 import { hasLostData } from '../view/members.ts';
 import { registeredNodes, type Node } from '../view/nodes.ts';
 import { runningOn, type Running } from '../view/running.ts';
-import { driftOf, type Comparison } from './drift.ts';
+import { driftOf, nothingCompared, type Comparison } from './drift.ts';
 import { versionHint } from './guards/changes.ts';
 import { identityProblem } from './guards/identity.ts';
 import { waysFrom, type Ways } from './guards/versions.ts';
@@ -98,8 +102,10 @@ export async function status(open: OpenCluster, { drift }: { drift: boolean }): 
   open.emit({ code: 'stage', stage: 'gather' });
   const found = await (drift ? planning(open, { whom }).gather() : open.gather(whom));
   const gathered = { ...found, context: keepingSettings(found.context) };
-  const comparison = drift ? driftOf(gathered) : undefined;
   const problem = identityProblem(gathered.context, { directory: open.state.directory });
+  // Without the cluster's own keys it is not known how its hosts were left, and repair is refused.
+  const compare = (): Comparison => (problem ? nothingCompared(gathered.context) : driftOf(gathered));
+  const comparison = drift ? compare() : undefined;
   warnOfStrays(gathered.context, open);
   const debts = await readDebts(open.state.directory);
   const read = everythingOf(
@@ -158,6 +164,7 @@ function problemsOf(
   return [
     ...causes,
     ...found.filter((one) => one.severity === 'error' && !causes.includes(one)),
+    ...notForwarding(known, context),
     ...unknownIn(answers),
     ...found.filter(({ severity }) => severity === 'warning'),
     ...lostPackages(known, context),
@@ -182,16 +189,28 @@ function problemsOf(
   ];
 }
 
+const installedHosts = ({ hosts }: Known, { cluster }: Context): Host[] =>
+  cluster.hosts.filter((_, i) => isInstalled({ hosts: [hosts[i]!] }));
+
+/** Such a node stays Ready, and all its daemons say that they are well. */
+function notForwarding(known: Known, context: Context): Problem[] {
+  const nodes = installedHosts(known, context).filter(isNode);
+  return problemsIn(
+    verdict(
+      nodes.flatMap(({ name }) => judgeSysctls(name, context.states[name]!.sysctls)),
+      { message: '' },
+    ),
+  );
+}
+
 /** A package that was on a host before us may go with what it came for, as by apt autoremove. */
-function lostPackages({ hosts }: Known, context: Context): Problem[] {
-  const lost = context.cluster.hosts
-    .filter((_, i) => isInstalled({ hosts: [hosts[i]!] }))
-    .flatMap((host) =>
-      declarations(asFarAsKnown(context), host)
-        .flatMap(({ declaration: { packages = [] } }) => packages.flatMap(({ provides }) => provides))
-        .filter((command) => !context.states[host.name]!.commands.includes(command))
-        .map((command) => ({ host: host.name, command })),
-    );
+function lostPackages(known: Known, context: Context): Problem[] {
+  const lost = installedHosts(known, context).flatMap((host) =>
+    declarations(asFarAsKnown(context), host)
+      .flatMap(({ declaration: { packages = [] } }) => packages.flatMap(({ provides }) => provides))
+      .filter((command) => !context.states[host.name]!.commands.includes(command))
+      .map((command) => ({ host: host.name, command })),
+  );
   return [...groupBy(lost, ({ command }) => command)].map(([command, where]) => ({
     severity: 'warning',
     hosts: where.map(({ host }) => host),
@@ -200,7 +219,7 @@ function lostPackages({ hosts }: Known, context: Context): Problem[] {
   }));
 }
 
-const problemsIn = ({ findings = [] }: Answer): Problem[] =>
+const problemsIn = ({ findings = [] }: Pick<Answer, 'findings'>): Problem[] =>
   findings.map(({ ok, hosts, what, hint }) => ({
     severity: ok === 'fail' ? 'error' : 'warning',
     hosts: [...hosts],
@@ -290,7 +309,7 @@ function ownStatus(context: Context, host: Host): OwnStatus {
     return [
       {
         name: unit.name,
-        active: found?.loaded ? found.active : 'not installed',
+        active: found !== undefined && (found.loaded || isUp(found)) ? found.active : 'not installed',
         enabled: found?.enabled ?? false,
         restarts: found?.restarts ?? 0,
         ...(unit.name === 'etcd.service' && hasLostData({ states }, host)

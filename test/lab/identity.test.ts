@@ -62,6 +62,11 @@ describe('a cluster and what belongs to it', () => {
     });
 
     test('is shown by status and verify, which say so first', async () => {
+      const drift = await lab.slipway('status', '--drift');
+      expect([drift.exitCode, drift.stdout]).toEqual([
+        5,
+        expect.stringContaining('Whether anything was changed on cp-1, w-1 is not known.'),
+      ]);
       const status = await lab.slipway('status');
       expect(status.exitCode).toBe(0);
       expect(status.stdout.split('\n')[0]).toContain('[CLUSTER_STATE_MISSING]');

@@ -13,7 +13,11 @@ export const members: UpgradeCheck = {
     return known.members
       .filter(({ name, started }) => started && !healthy.has(name))
       .map(({ name }) =>
-        finding('error', `the member ${name} of etcd is not healthy`, 'slipway verify says what it lacks, and slipway repair mends it'),
+        finding(
+          'error',
+          `the member ${name} of etcd is not healthy`,
+          'slipway verify says what it lacks, and slipway repair mends what was stopped or changed',
+        ),
       );
   },
 };

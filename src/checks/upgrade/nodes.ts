@@ -14,7 +14,11 @@ export const nodes: UpgradeCheck = {
       if (node === undefined || node.ready === 'True') return [];
       return [
         {
-          ...finding('error', `the node is not ready${node.why === '' ? '' : `: ${node.why}`}`, 'slipway repair mends it at its version'),
+          ...finding(
+            'error',
+            `the node is not ready${node.why === '' ? '' : `: ${node.why}`}`,
+            'slipway verify says why, and slipway repair mends at its version what was stopped or changed',
+          ),
           hosts: [name],
         },
       ];

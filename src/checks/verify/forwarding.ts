@@ -7,6 +7,20 @@ const CHAIN = 'SLIPWAY-FORWARD';
 /** Seconds: a firewall flushes the rules of others when it reloads, and the script that puts ours back looks every ten. */
 const PUT_BACK = 12;
 
+/** Kernel parameters that pod traffic needs to be 1, and what is lost without each. Hardening guides, and libvirt, have them at 0. */
+const NEEDED = {
+  'net.ipv4.ip_forward': 'its pods reach nothing beyond the node',
+  'net.bridge.bridge-nf-call-iptables': 'its pods do not reach each other through Services',
+};
+
+const SYSCTL = /^(net\.[\w.-]+)=(\d*)$/gm;
+
+/** `sysctls`: what the kernel of a node has; of one that it lacks nothing is said. */
+export const judgeSysctls = (host: string, sysctls: Readonly<Record<string, string | undefined>>): VerifyFinding[] =>
+  Object.entries(NEEDED)
+    .filter(([key]) => sysctls[key] === '0')
+    .map(([key, loss]) => failing(host, `${key} is 0, so ${loss}`, { hint: 'slipway repair sets it again; find out who changed it' }));
+
 export const forwarding: VerifyCheck = {
   id: 'forwarding',
   title: 'Pod traffic passes the FORWARD chain of every node',
@@ -16,12 +30,19 @@ export const forwarding: VerifyCheck = {
     const there = cluster.network.forwarding === 'scoped' ? `-j ${CHAIN}` : '-P FORWARD ACCEPT';
     return `s_end=$(($(date +%s) + ${Math.max(patience, PUT_BACK)}))
 until s_rules=$(iptables -w -S FORWARD 2>&1); printf '%s\\n' "$s_rules" | grep -qF -e '${there}' || [ "$(date +%s)" -ge "$s_end" ]; do sleep 0.5; done
-printf '%s\\n' "$s_rules"; iptables -w -S ${CHAIN}`;
+printf '%s\\n' "$s_rules"; iptables -w -S ${CHAIN}
+${Object.keys(NEEDED)
+  .map((key) => `echo "${key}=$(cat /proc/sys/${key.replaceAll('.', '/')} 2>/dev/null)"`)
+  .join('\n')}`;
   },
   run(context) {
     const { podCidr, forwarding: mode } = context.cluster.network;
     const hosts = asked(context);
-    const findings = hosts.flatMap((host) => judgeForwarding(host.name, context.seen(host)!, { podCidr, mode }));
+    const findings = hosts.flatMap((host) => {
+      const said = context.seen(host)!;
+      const sysctls = Object.fromEntries([...said.matchAll(SYSCTL)].map(([, key, value]) => [key!, value]));
+      return [...judgeSysctls(host.name, sysctls), ...judgeForwarding(host.name, said.replaceAll(SYSCTL, ''), { podCidr, mode })];
+    });
     return verdict(findings, { message: `${mode === 'scoped' ? `chain ${CHAIN}` : 'policy ACCEPT'} on ${count(hosts.length, 'node')}` });
   },
 };

@@ -2,7 +2,7 @@ import { count } from '../../base/words.ts';
 import type { Host } from '../../config/cluster.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import { unitsIn } from '../../components/declare.ts';
-import { readUnits, staysDown, type UnitActivity } from '../../engine/state.ts';
+import { isUp, readUnits, staysDown, type UnitActivity } from '../../engine/state.ts';
 import { hasLostData } from '../../view/members.ts';
 import { hintFor, lastWords, relevantLines } from './unit-log.ts';
 import {
@@ -72,7 +72,7 @@ function parseUnits(output: string): Look {
 function judge(host: Host, names: readonly string[], { before, after, logs }: Look): VerifyFinding[] {
   return names.flatMap((name) => {
     const unit = after[name];
-    if (!unit?.loaded) return [failing(host.name, `${name} is not installed`, { hint: 'slipway apply installs it' })];
+    if (!unit?.loaded) return [notLoaded(host, name, unit)];
     const more = unit.restarts - (before[name]?.restarts ?? unit.restarts);
     const what = state(unit, more);
     if (what === undefined) return [];
@@ -86,6 +86,11 @@ function judge(host: Host, names: readonly string[], { before, after, logs }: Lo
     return [failing(host.name, `${name} ${what}`, { hint, evidence })];
   });
 }
+
+const notLoaded = (host: Host, name: string, unit: UnitActivity | undefined): VerifyFinding =>
+  isUp(unit)
+    ? failing(host.name, `${name} runs, and would not start again: it is masked, or its file is gone`, { hint: 'slipway repair mends it' })
+    : failing(host.name, `${name} is not installed`, { hint: 'slipway apply installs it' });
 
 /** Beside a unit that is down itself they are not worth a word. */
 function stoppedCompanions(context: VerifyContext, host: Host, states: Readonly<Record<string, UnitActivity>>): VerifyFinding[] {
@@ -118,7 +123,7 @@ function fromStates(context: VerifyContext): CheckResult {
   const findings = context.cluster.hosts.flatMap((host) =>
     unitsOf(context, host).flatMap((name) => {
       const unit = context.states[host.name]?.units[name];
-      if (!unit?.loaded) return [failing(host.name, `${name} is not installed`, { hint: 'slipway apply installs it' })];
+      if (!unit?.loaded) return [notLoaded(host, name, unit)];
       if (unit.active === 'active') return [];
       if (name === 'etcd.service' && hasLostData(context, host))
         return [

@@ -56,7 +56,10 @@ function problemText(problem: Problem, paint: Paint): string {
 /** One for each host, the cause; what else is wrong there mostly follows from it. Of hosts that could not be read is told why, and no more. */
 function otherProblems({ hosts, problems }: ClusterStatus, others: readonly Problem[]): (Problem | string)[] {
   const silent = hosts.flatMap(({ name, error }) => (error === undefined ? [] : [name]));
-  const about = others.filter((problem) => !problem.hosts.some((name) => silent.includes(name)));
+  const about = others.flatMap((problem) => {
+    const read = problem.hosts.filter((name) => !silent.includes(name));
+    return read.length === 0 && problem.hosts.length > 0 ? [] : [{ ...problem, hosts: read }];
+  });
   const told = new Set(problems.slice(0, 1).map((first) => first.hosts.join()));
   const causes = about.filter(({ hosts: where, severity }) => {
     const known = severity === 'error' && where.length > 0 && told.has(where.join());
@@ -99,12 +102,15 @@ function backupText({ last, failed }: BackupStatus, now: number): string[] {
   ];
 }
 
+function noDriftText({ pending, notCompared }: Omit<Comparison, 'drift'>): string {
+  if (pending === undefined) return 'Nothing could be compared.';
+  return notCompared.length === 0 ? 'No drift: the hosts are as they were left.' : 'No drift was found.';
+}
+
 function driftText({ drift, pending, notCompared }: Comparison, columns: number): string {
   return [
     drift.length === 0
-      ? notCompared.length === 0
-        ? 'No drift: the hosts are as they were left.'
-        : 'No drift was found.'
+      ? noDriftText({ pending, notCompared })
       : table([['HOST', 'TO REPAIR', 'BECAUSE'], ...drift.map(({ host, found, repair }) => [host, repair, found])], columns),
     ...(drift.length > 0 ? ['', 'slipway repair does this, and nothing else.'] : []),
     ...(notCompared.length > 0 ? [`Whether anything was changed on ${notCompared.join(', ')} is not known.`] : []),

@@ -104,6 +104,12 @@ describe('the text of status', () => {
     expect(firstLine([ending])).toBe('prod works, but w-1: a certificate ends within 30 days. Next: slipway certs renew');
   });
 
+  test('keeps what is wrong with a host that was read, where the same is with a silent one', () => {
+    const cordoned: Problem = { severity: 'warning', hosts: ['w-1', 'w-2'], what: 'it is cordoned' };
+    const text = said([scheduler, cordoned, ending], { context: unreadable(['w-1'], { nodes }) });
+    expect(text.split('\n').filter((line) => line.startsWith('warning'))).toEqual(['warning w-2: it is cordoned']);
+  });
+
   test('has the cause and what to do in its first line, and below the table the rest', () => {
     const text = said([scheduler, ending]);
     expect(text.split('\n')[0]).toBe('prod is not well: no kube-scheduler leads. Next: look at its log');

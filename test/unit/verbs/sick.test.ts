@@ -96,6 +96,26 @@ test('a package that has gone from a host is named', async () => {
   ]);
 });
 
+test('nodes that forward nothing are not well, whatever their daemons say', async () => {
+  const context = running();
+  const off = (name: string) => ({ ...context.states[name]!, sysctls: { ...context.states[name]!.sysctls, 'net.ipv4.ip_forward': '0' } });
+  const problems = await problemsOf({ ...context, states: { ...context.states, 'w-1': off('w-1'), 'w-2': off('w-2') } });
+  expect(problems.filter(({ what }) => what.startsWith('net.'))).toMatchObject([
+    { severity: 'error', hosts: ['w-1', 'w-2'], next: expect.stringContaining('slipway repair') },
+  ]);
+});
+
+test('a unit that runs on behind a mask is not taken for one that was never installed', async () => {
+  const context = running();
+  const state = context.states['w-1']!;
+  const units = { ...state.units, 'kube-proxy.service': { ...state.units['kube-proxy.service']!, loaded: false } };
+  const { report } = await status(opened({ ...context, states: { ...context.states, 'w-1': { ...state, units } } }), { drift: false });
+  expect(report.hosts[1]!.summary).toBe('6/6 active');
+  expect(report.problems.filter(({ what }) => what.startsWith('kube-proxy.service'))).toMatchObject([
+    { severity: 'error', hosts: ['w-1'], what: expect.stringContaining('would not start again'), next: 'slipway repair mends it' },
+  ]);
+});
+
 test('a lost quorum is named before all that goes with it, and a restore as the last way', async () => {
   const etcd = 'HTTP 503\n{"health":"false","reason":"RAFT NO LEADER"}\n@members\nError: context deadline exceeded\n@status';
   expect((await problemsOf(withUnread(running()), { etcd }))[0]).toMatchObject({

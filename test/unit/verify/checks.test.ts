@@ -202,6 +202,14 @@ describe('the forwarding chain', () => {
     expect(result.message).toMatch(message);
   });
 
+  test('is of no use where the kernel forwards nothing, or shows it no packet of a bridge', () => {
+    const kernel = (forward: string, bridge: string) =>
+      judged(`${good}\nnet.ipv4.ip_forward=${forward}\nnet.bridge.bridge-nf-call-iptables=${bridge}`);
+    expect([kernel('1', '1').ok, kernel('1', '').ok]).toEqual(['pass', 'pass']);
+    expect(kernel('0', '1')).toMatchObject({ ok: 'fail', message: expect.stringMatching(/^w-1: net.ipv4.ip_forward is 0, so/) });
+    expect(kernel('1', '0')).toMatchObject({ ok: 'fail', message: expect.stringContaining('bridge-nf-call-iptables is 0') });
+  });
+
   test('is the policy alone where forwarding is accept', () => {
     const spec = '  network: { forwarding: accept }\n';
     expect(judged('-P FORWARD ACCEPT', spec).ok).toBe('pass');
