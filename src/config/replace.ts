@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
-import { messageOf, SlipwayError } from '../base/errors.ts';
+import { isCode, messageOf, SlipwayError } from '../base/errors.ts';
 import { tryReplacing } from '../base/writable.ts';
 
 /**
@@ -29,12 +29,22 @@ export async function createFile(path: string, text: string): Promise<void> {
     await tryReplacing(path);
     await writeFileAtomic(path, text);
   } catch (error) {
-    throw new SlipwayError(`Cannot write ${path}: ${messageOf(error)}`, {
-      code: 'CLUSTER_FILE_UNWRITABLE',
-      category: 'usage',
-      where: { file: path },
-      hint: 'No host was changed: give yourself the right to write there, or name another cluster file.',
-      cause: error,
-    });
+    throw notCreated(path, error);
   }
 }
+
+/** Throws the same beforehand, and makes nothing; of a directory that is not there yet nothing is known. */
+export async function tryCreating(path: string): Promise<void> {
+  await tryReplacing(path).catch((error: unknown) => {
+    if (!isCode(error, 'ENOENT')) throw notCreated(path, error);
+  });
+}
+
+const notCreated = (path: string, cause: unknown): SlipwayError =>
+  new SlipwayError(`Cannot write ${path}: ${messageOf(cause)}`, {
+    code: 'CLUSTER_FILE_UNWRITABLE',
+    category: 'usage',
+    where: { file: path },
+    hint: 'No host was changed: give yourself the right to write there, or name another cluster file.',
+    cause,
+  });

@@ -73,7 +73,7 @@ function fileHost(
   };
 }
 
-/** The hosts' own names where they can be nodes' names; two hosts that report the same one stay without. */
+/** The names that were given, and else the hosts' own where they can be nodes' names; a host that reports the name of another stays without. */
 function settledNames({ answers: { hosts }, facts }: Known): Map<string, string> {
   const reported = hosts.map((host) => ({ key: keyOf(host), name: host.name ?? facts.get(keyOf(host))?.hostname.toLowerCase() }));
   const usable = reported.filter(
@@ -83,7 +83,8 @@ function settledNames({ answers: { hosts }, facts }: Known): Map<string, string>
       reservedNameComplaint(name, { clusterDomain: DEFAULT_CLUSTER_DOMAIN }) === undefined &&
       reported.filter((other) => other.name === name).length === 1,
   );
-  return new Map(usable.map(({ key, name }) => [key, name!]));
+  const given = hosts.flatMap((host) => (host.name === undefined ? [] : [{ key: keyOf(host), name: host.name }]));
+  return new Map([...usable, ...given].map(({ key, name }) => [key, name!]));
 }
 
 /** The draft as the rest of the program will read it. Throws CLUSTER_FILE_INVALID when its parts do not fit together. */

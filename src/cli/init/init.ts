@@ -1,7 +1,9 @@
+import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { isSlipwayError, SlipwayError } from '../../base/errors.ts';
 import type { Facts } from '../../facts/facts.ts';
+import { stateDirectory } from '../../pki/state.ts';
 import { aborted, back, personAt, type Back, type Live, type Person } from '../ask/person.ts';
 import { secretFromEnvironment } from '../ask/prompts.ts';
 import type { Io } from '../io.ts';
@@ -215,13 +217,21 @@ function remarksOn(draft: Known, { judge, paint }: { judge: Judge; paint: Wizard
   );
   const findings = judge(cluster, facts);
   const lines = [
-    ...warnings.map(
+    ...[...warnings, ...inheritedKeys(draft)].map(
       ({ message, hint }) =>
         `${paint('yellow', 'warning')} ${message}${hint === undefined ? '' : `\n    ${paint('cyan', 'next:')} ${hint}`}`,
     ),
     ...(findings.length === 0 ? [] : [findingsText(findings, paint)]),
   ];
   return { text: lines.length === 0 ? '' : `${lines.join('\n')}\n`, blocked: findings.some(({ severity }) => severity === 'error') };
+}
+
+/** A state directory goes by the name of its cluster alone. */
+function inheritedKeys({ file, answers: { name } }: Known): { message: string; hint: string }[] {
+  const directory = stateDirectory(file, name);
+  if (!existsSync(directory)) return [];
+  const hint = 'If they are those of another cluster that still runs, give this one another name.';
+  return [{ message: `${directory} is there already: the cluster gets the authorities and keys in it`, hint }];
 }
 
 interface Finish {

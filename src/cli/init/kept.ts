@@ -70,6 +70,12 @@ export function keptFor({ file, io, options, home }: Wizard): Kept {
         // A convenience: a home directory that cannot be written to is no reason to stop.
       }
     },
-    forget: () => rmSync(path, { force: true }),
+    forget() {
+      try {
+        rmSync(path, { force: true });
+      } catch {
+        // Nothing could be kept there either.
+      }
+    },
   };
 }

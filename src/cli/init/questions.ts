@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { kubernetesVersions, newestPatches, supportEnds } from '../../artifacts/catalogue.ts';
 import { sha256Of } from '../../base/digest.ts';
@@ -5,6 +6,7 @@ import * as fields from '../../config/fields.ts';
 import { overlaps } from '../../config/addresses.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../config/schema.ts';
 import type { Facts } from '../../facts/facts.ts';
+import { stateDirectory } from '../../pki/state.ts';
 import { back, type Back, type Person } from '../ask/person.ts';
 import { completePath, keyComplaint, privateKeys, readHosts } from './files.ts';
 import { some } from './found.ts';
@@ -344,12 +346,13 @@ function askNetwork(
   });
 }
 
-/** The name of the directory that the file will be in, if that says something; else one that no other cluster is likely to have. */
+/** The name of the directory that the file will be in, if that says something; else one that no other cluster is likely to have. A second cluster file there would get the keys of the first by it. */
 function proposeName({ file, home, answers }: Known): string {
   const directory = dirname(file);
   const name = basename(directory).toLowerCase();
   const saysSomething = directory !== home && !/^(?:tmp|home|root|src|work|kubernetes|k8s|slipway|clusters?)$/.test(name);
-  if (saysSomething && fields.clusterName.safeParse(name).success) return name;
+  const isTaken = !existsSync(file) && existsSync(stateDirectory(file, name));
+  if (saysSomething && !isTaken && fields.clusterName.safeParse(name).success) return name;
   return `k8s-${sha256Of(answers.hosts.map(hostText).join()).slice(0, 4)}`;
 }
 

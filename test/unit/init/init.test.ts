@@ -1,5 +1,5 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -364,6 +364,32 @@ c ansible_host=10.0.0.12
       ['b', 'worker', undefined],
     ]);
     expect(readFileSync(file(), 'utf8')).toContain('- { name: b, address: 10.0.0.11, ssh: { identityFile: ~/.ssh/b } }');
+  });
+
+  test('a second cluster in a directory is not given the name of the first, by which it would get its keys; who takes it is told', async () => {
+    mkdirSync(join(directory, 'infra/infra.state'), { recursive: true });
+    const second = async (answers: Answers) => {
+      const path = join(directory, 'infra/staging.yaml');
+      rmSync(path, { force: true });
+      const { io } = await run({ 'Hosts:': ['10.0.0.11'], ...answers }, { more: { file: path } });
+      return [parseCluster(readFileSync(path, 'utf8'), path).cluster.name, io.err().includes('infra.state is there already')];
+    };
+    expect(await second({})).toEqual([expect.stringMatching(/^k8s-/), false]);
+    expect(await second({ 'Name of': ['infra'] })).toEqual(['infra', true]);
+  });
+
+  test('a name that was given twice is refused, and not left out', async () => {
+    const more = { yes: true, host: ['w=10.0.0.11,w=10.0.0.12'] };
+    await expect(run({}, { more })).rejects.toMatchObject({ code: 'CLUSTER_FILE_INVALID' });
+  });
+
+  test('a file that cannot be written is refused before the first question', async () => {
+    await expect(run({}, { more: { file: directory } })).rejects.toMatchObject({ code: 'CLUSTER_FILE_UNWRITABLE' });
+  });
+
+  test('a home in which no answers can be kept is no reason to fail', async () => {
+    writeFileSync(join(directory, 'state'), '');
+    expect((await run({ 'Hosts:': ['10.0.0.11'] })).code).toBe(0);
   });
 
   test('nobody logs in to a host of a file before it is chosen', async () => {
