@@ -94,11 +94,13 @@ const hostsInNodeCidrs: Rule = {
   },
 };
 
-/** Nodes that podCidr has room for. */
-export function nodeCapacity(network: Cluster['network']): number {
+/** Nodes that podCidr has room for. With its leases in etcd flannel wants four parts at least, and gives the first to nobody (flannel, CheckNetworkConfig). */
+function nodeCapacity(network: Cluster['network']): number {
   const { prefix } = parseNetwork(network.podCidr)!;
   if (network.nodeCidrMaskSize < prefix) return 0;
-  return 2 ** (network.nodeCidrMaskSize - prefix);
+  const parts = 2 ** (network.nodeCidrMaskSize - prefix);
+  if (network.flannel.store !== 'etcd') return parts;
+  return parts < 4 ? 0 : parts - 1;
 }
 
 /** Addresses for the pods of a node: three are the network, the bridge and the broadcast address. */
@@ -124,7 +126,7 @@ const podsHaveAddresses: Rule = {
 };
 
 const capacity: Rule = {
-  needs: ['network.podCidr', 'network.nodeCidrMaskSize'],
+  needs: ['network.podCidr', 'network.nodeCidrMaskSize', 'network.flannel'],
   check: (cluster) => {
     const { network } = cluster;
     const { prefix } = parseNetwork(network.podCidr)!;
@@ -150,21 +152,16 @@ const capacity: Rule = {
     }
     const nodes = cluster.hosts.filter((host) => host.roles.includes('control-plane') || host.roles.includes('worker')).length;
     const room = nodeCapacity(network);
-    const wider = Math.max(8, prefix - Math.ceil(Math.log2((nodes + 1) / room)) - 1);
+    const wider = Math.max(8, prefix - Math.ceil(Math.log2((nodes + 1) / 2 ** (size - prefix))) - 1);
     const hint = `podCidr cannot be changed later: use a larger one, such as ${nthAddress(`${network.podCidr.split('/')[0]!}/${wider}`, 0)}/${wider}.`;
-    if (nodes > room)
-      return [
-        {
-          path: at('podCidr'),
-          message: `${network.podCidr} in parts of /${size} has room for ${room} nodes, and there are ${nodes}`,
-          hint,
-        },
-      ];
+    const where = network.flannel.store === 'etcd' ? ' where flannel keeps its leases in etcd' : '';
+    const counted = `${network.podCidr} in parts of /${size} has room for ${room} nodes${where}, and there are ${nodes}`;
+    if (nodes > room) return [{ path: at('podCidr'), message: counted, hint }];
     const problems: Problem[] = [];
     if (nodes === room) {
       problems.push({
         path: at('podCidr'),
-        message: `${network.podCidr} in parts of /${size} has room for ${room} nodes, and there are ${nodes}: none can join`,
+        message: `${counted}: none can join`,
         hint,
         warning: 'POD_CIDR_FULL',
       });

@@ -314,6 +314,20 @@ const PROBLEMS: [string, string, string[]][] = [
     ],
   ],
   [
+    'a podCidr of fewer than four parts, with leases in etcd',
+    fileOf([control(1)], 'network: { podCidr: 10.244.0.0/23, flannel: { store: etcd } }'),
+    [
+      '4:23 spec.network.podCidr: 10.244.0.0/23 in parts of /24 has room for 0 nodes where flannel keeps its leases in etcd, and there are 1 | podCidr cannot be changed later: use a larger one, such as 10.244.0.0/22.',
+    ],
+  ],
+  [
+    'as many nodes as podCidr has parts, with leases in etcd',
+    fileOf([control(1), control(2), control(3), '{ address: 10.0.0.4 }'], 'network: { podCidr: 10.244.0.0/22, flannel: { store: etcd } }'),
+    [
+      '7:23 spec.network.podCidr: 10.244.0.0/22 in parts of /24 has room for 3 nodes where flannel keeps its leases in etcd, and there are 4 | podCidr cannot be changed later: use a larger one, such as 10.244.0.0/20.',
+    ],
+  ],
+  [
     'more nodes than podCidr has room for',
     fileOf([control(1), control(2), control(3), '{ address: 10.0.0.4 }', '{ address: 10.0.0.5 }'], 'network: { podCidr: 10.244.0.0/22 }'),
     [
