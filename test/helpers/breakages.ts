@@ -69,6 +69,16 @@ export const breakages: readonly Breakage[] = [
     },
   },
   {
+    name: 'a kernel that forwards nothing',
+    host: 'w-1',
+    breaks: 'sysctl -qw net.ipv4.ip_forward=0',
+    mends: 'sysctl -qw net.ipv4.ip_forward=1',
+    named: {
+      forwarding: /^w-1: net.ipv4.ip_forward is 0, so its pods reach nothing beyond the node/,
+      'pod-network': /^w-1: pods here and pods on other nodes do not reach each other$/,
+    },
+  },
+  {
     name: 'a network that loses large packets',
     host: 'w-1',
     breaks: 'iptables -w -I INPUT -p udp --dport 8472 -m length --length 1300:65535 -j DROP',

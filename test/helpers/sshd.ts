@@ -11,6 +11,9 @@ import { targetOf } from './target.ts';
 
 const exec = promisify(execFile);
 
+/** Bash takes itself for the first shell of a session otherwise, and runs the .bashrc of whoever runs the tests: half a second each time, with pyenv in it. */
+const NO_BASHRC = 'SetEnv SHLVL=1';
+
 export interface Sshd {
   port: number;
   directory: string;
@@ -57,13 +60,12 @@ export async function startSshd(
     join(directory, 'sshd_config'),
     [
       ...config,
+      NO_BASHRC,
       `ListenAddress 127.0.0.1:${port}`,
       ...hostKeyTypes.map((type) => `HostKey ${join(directory, `host_${type}`)}`),
       `AuthorizedKeysFile ${join(directory, 'authorized_keys')}`,
       `PidFile ${join(directory, 'pid')}`,
       'StrictModes no',
-      // Bash takes itself for the first shell of a session otherwise, and runs the .bashrc of whoever runs the tests: half a second each time, with pyenv in it.
-      'SetEnv SHLVL=1',
       'PermitRootLogin yes',
       'PasswordAuthentication no',
       'KbdInteractiveAuthentication no',

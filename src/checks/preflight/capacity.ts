@@ -1,13 +1,14 @@
-import { parseNetwork } from '../../config/addresses.ts';
+import { isNode } from '../../components/topology.ts';
+import { nodeCapacity } from '../../config/rules/network.ts';
 import { finding, type PreflightCheck } from './preflight.ts';
 
 export const capacity: PreflightCheck = {
   id: 'capacity',
   title: 'The pod network has room for every node',
-  run({ cluster: { hosts, network } }) {
-    const pods = parseNetwork(network.podCidr);
-    if (pods === undefined) return [];
-    const nodes = Math.floor(2 ** (network.nodeCidrMaskSize - pods.prefix));
+  run({ cluster }) {
+    const { network } = cluster;
+    const hosts = cluster.hosts.filter(isNode);
+    const nodes = nodeCapacity(network);
     if (hosts.length > nodes)
       return [
         finding('error', [], {

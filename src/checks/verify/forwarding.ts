@@ -1,3 +1,4 @@
+import { sh, type Shell } from '../../base/quote.ts';
 import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
 import { asked } from './health.ts';
@@ -13,7 +14,9 @@ const NEEDED = {
   'net.bridge.bridge-nf-call-iptables': 'its pods do not reach each other through Services',
 };
 
-const SYSCTL = /^(net\.[\w.-]+)=(\d*)$/gm;
+/** Prints a line `KEY=VALUE` for each, without a value where the kernel lacks it. */
+const SYSCTLS: Shell = sh`for s_key in ${Object.keys(NEEDED)}; do echo "$s_key=$(cat "/proc/sys/$(echo "$s_key" | tr . /)" 2>/dev/null)"; done`;
+const SYSCTL_LINE = /^(net\.[\w.-]+)=(\d*)$/gm;
 
 /** `sysctls`: what the kernel of a node has; of one that it lacks nothing is said. */
 export const judgeSysctls = (host: string, sysctls: Readonly<Record<string, string | undefined>>): VerifyFinding[] =>
@@ -31,17 +34,15 @@ export const forwarding: VerifyCheck = {
     return `s_end=$(($(date +%s) + ${Math.max(patience, PUT_BACK)}))
 until s_rules=$(iptables -w -S FORWARD 2>&1); printf '%s\\n' "$s_rules" | grep -qF -e '${there}' || [ "$(date +%s)" -ge "$s_end" ]; do sleep 0.5; done
 printf '%s\\n' "$s_rules"; iptables -w -S ${CHAIN}
-${Object.keys(NEEDED)
-  .map((key) => `echo "${key}=$(cat /proc/sys/${key.replaceAll('.', '/')} 2>/dev/null)"`)
-  .join('\n')}`;
+${SYSCTLS}`;
   },
   run(context) {
     const { podCidr, forwarding: mode } = context.cluster.network;
     const hosts = asked(context);
     const findings = hosts.flatMap((host) => {
       const said = context.seen(host)!;
-      const sysctls = Object.fromEntries([...said.matchAll(SYSCTL)].map(([, key, value]) => [key!, value]));
-      return [...judgeSysctls(host.name, sysctls), ...judgeForwarding(host.name, said.replaceAll(SYSCTL, ''), { podCidr, mode })];
+      const sysctls = Object.fromEntries([...said.matchAll(SYSCTL_LINE)].map(([, key, value]) => [key!, value]));
+      return [...judgeSysctls(host.name, sysctls), ...judgeForwarding(host.name, said.replaceAll(SYSCTL_LINE, ''), { podCidr, mode })];
     });
     return verdict(findings, { message: `${mode === 'scoped' ? `chain ${CHAIN}` : 'policy ACCEPT'} on ${count(hosts.length, 'node')}` });
   },

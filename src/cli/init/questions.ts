@@ -224,6 +224,7 @@ async function askHosts(
   now: readonly HostEntry[] | undefined,
   { home, typed }: Known,
 ): Promise<readonly HostEntry[] | Back> {
+  const pasted: HostEntry[] = [];
   for (;;) {
     const text = await person.text({
       message: 'Hosts:',
@@ -234,7 +235,11 @@ async function askHosts(
         return problems[0] ?? (hosts.length === 0 ? 'at least one host is needed' : undefined);
       },
       complete: (word) => completePath(word, home),
-      pasted: (lines) => hostsOfText(lines)?.map(hostText).join(' ') ?? hostsOfLines(lines),
+      pasted(lines) {
+        const hosts = hostsOfText(lines);
+        pasted.unshift(...(hosts ?? []));
+        return hosts?.map(hostText).join(' ') ?? hostsOfLines(lines);
+      },
       typing(given) {
         // The last word may still grow. Nobody logs in to the hosts of a file before they are chosen.
         const { hosts, fromFile } = readHosts(given.replace(/[^\s,;]*$/, ''), home);
@@ -243,7 +248,8 @@ async function askHosts(
     });
     if (text === back) return back;
     const { hosts, fromFile } = readHosts(text, home);
-    const known = hosts.map((host) => ({ ...besideText(now?.find((before) => keyOf(before) === keyOf(host))), ...host }));
+    const earlier = [...pasted, ...(now ?? [])];
+    const known = hosts.map((host) => ({ ...besideText(earlier.find((before) => keyOf(before) === keyOf(host))), ...host }));
     if (!fromFile || hosts.length === 1) return known;
     const picked = await person.pick({
       message: 'Which of them?',

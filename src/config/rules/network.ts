@@ -95,7 +95,7 @@ const hostsInNodeCidrs: Rule = {
 };
 
 /** Nodes that podCidr has room for. With its leases in etcd flannel wants four parts at least, and gives the first to nobody (flannel, CheckNetworkConfig). */
-function nodeCapacity(network: Cluster['network']): number {
+export function nodeCapacity(network: Cluster['network']): number {
   const { prefix } = parseNetwork(network.podCidr)!;
   if (network.nodeCidrMaskSize < prefix) return 0;
   const parts = 2 ** (network.nodeCidrMaskSize - prefix);

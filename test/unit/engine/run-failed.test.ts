@@ -65,7 +65,7 @@ describe('a run that failed', () => {
 
   test('because apt has foreseen a full disk says the same', () => {
     const evidence = "E: You don't have enough free space in /opt/slipway/apt/archives/.";
-    expect(errorsOf(failure('a/step', { evidence }))).toMatchObject([{ code: 'DISK_FULL' }]);
+    expect(errorsOf(failure('a/step', { action: { kind: 'script', script: 'apt-get' }, evidence }))).toMatchObject([{ code: 'DISK_FULL' }]);
   });
 
   test('names steps that were never begun, and what they wait for', () => {

@@ -400,6 +400,11 @@ c ansible_host=10.0.0.12
     expect(probe.looks).toEqual([['10.0.0.12']]);
   });
 
+  test('an inventory that is pasted keeps its control planes', async () => {
+    await run({ 'Hosts:': ['[workers]\r10.0.0.11\r10.0.0.12\r[masters]\r10.0.0.13\r'] });
+    expect(written().hosts.map(({ roles }) => roles[0])).toEqual(['control-plane', 'worker', 'worker']);
+  });
+
   test('a host of a file keeps its key and its role when its name is corrected', async () => {
     const inventory = join(directory, 'hosts.ini');
     writeFileSync(

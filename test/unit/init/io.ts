@@ -72,9 +72,11 @@ export function person(answers: Answers): Person & { asked: string[]; offered: M
     asked,
     offered,
     unused: () => [...left].filter(([, list]) => list.length > 0).map(([question]) => question),
-    async text({ message, default: fallback, value, check, typing }) {
+    async text({ message, default: fallback, value, check, typing, pasted }) {
       for (;;) {
-        const text = answer(message, value ?? fallback);
+        const given = answer(message, value ?? fallback);
+        // Only what is pasted has ends of lines in it.
+        const text = typeof given === 'string' && given.includes('\r') ? pasted!(given) : given;
         if (typeof text === 'symbol') {
           // Somebody who goes back may have begun to type.
           typing?.('10.9.9.9 ');

@@ -202,6 +202,12 @@ describe('capacity', () => {
       'warning capacity [] network.podCidr 10.244.0.0/22 has room for 4 nodes, of which 4 are taken -> Choose a wider podCidr if the cluster may grow: it cannot be changed later.',
     ]);
   });
+
+  test('is not taken by hosts with etcd alone', () => {
+    const { hosts, ...rest } = network(24);
+    const members = [1, 2].map((n) => ({ ...hosts[2]!, name: `etcd-${n}`, address: `10.0.0.3${n}`, roles: ['etcd' as const] }));
+    expect(findings({ cluster: { ...rest, hosts: [...hosts, ...members] } })).toEqual([]);
+  });
 });
 
 describe('node network', () => {
