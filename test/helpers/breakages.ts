@@ -69,14 +69,12 @@ export const breakages: readonly Breakage[] = [
     },
   },
   {
-    name: 'a kernel that forwards nothing',
+    // Not ip_forward: the bridge plugin sets that again for the next pod, which is one of the verification.
+    name: 'a kernel that shows its firewall no packet of a bridge',
     host: 'w-1',
-    breaks: 'sysctl -qw net.ipv4.ip_forward=0',
-    mends: 'sysctl -qw net.ipv4.ip_forward=1',
-    named: {
-      forwarding: /^w-1: net.ipv4.ip_forward is 0, so its pods reach nothing beyond the node/,
-      'pod-network': /^w-1: pods here and pods on other nodes do not reach each other$/,
-    },
+    breaks: 'sysctl -qw net.bridge.bridge-nf-call-iptables=0',
+    mends: 'sysctl -qw net.bridge.bridge-nf-call-iptables=1',
+    named: { forwarding: /^w-1: net.bridge.bridge-nf-call-iptables is 0, so its pods do not reach each other through Services/ },
   },
   {
     name: 'a network that loses large packets',
