@@ -352,7 +352,10 @@ function askNetwork(
   });
 }
 
-/** The name of the directory that the file will be in, if that says something; else one that no other cluster is likely to have. A second cluster file there would get the keys of the first by it. */
+/**
+ * The name of the directory that the file will be in, if that says something and no other cluster has its keys there by that name; else one that no other
+ * cluster is likely to have.
+ */
 function proposeName({ file, home, answers }: Known): string {
   const directory = dirname(file);
   const name = basename(directory).toLowerCase();
