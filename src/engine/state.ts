@@ -53,6 +53,9 @@ const DOWN = ['inactive', 'failed'];
 /** Whether the unit runs. It goes on doing so when it is masked, or its file is gone. */
 export const isUp = (unit: UnitActivity | undefined): boolean => unit?.active === 'active' || unit?.active === 'reloading';
 
+/** Whether the host has the unit. One that was masked, or whose file is gone, runs on and is needed as before. */
+export const isPresent = (unit: UnitActivity | undefined): boolean => unit?.loaded === true || isUp(unit);
+
 /** Whether systemd knows the unit, and it neither runs nor is on its way up or down. */
 export const isDown = (unit: UnitActivity | undefined): boolean => unit?.loaded === true && DOWN.includes(unit.active);
 

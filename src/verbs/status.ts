@@ -7,12 +7,12 @@ import { certificates, firstEnds, SOON } from '../checks/verify/certificates.ts'
 import { NO_QUORUM } from '../checks/verify/etcd.ts';
 import { judgeSysctls } from '../checks/verify/forwarding.ts';
 import type { Answer } from '../checks/verify/index.ts';
-import { verdict } from '../checks/verify/verify.ts';
+import { onceEach } from '../checks/verify/verify.ts';
 import { asFarAsKnown, declarations } from '../components/declare.ts';
 import { isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Gathered } from '../engine/pipeline.ts';
-import { isUp } from '../engine/state.ts';
+import { isPresent } from '../engine/state.ts';
 import type { Context } from '../phases/context/context.ts';
 import { knownName, nodeOf } from '../phases/context/known-nodes.ts';
 import { keepingSettings } from '../phases/context/keeping.ts';
@@ -195,12 +195,7 @@ const installedHosts = ({ hosts }: Known, { cluster }: Context): Host[] =>
 /** Such a node stays Ready, and all its daemons say that they are well. */
 function notForwarding(known: Known, context: Context): Problem[] {
   const nodes = installedHosts(known, context).filter(isNode);
-  return problemsIn(
-    verdict(
-      nodes.flatMap(({ name }) => judgeSysctls(name, context.states[name]!.sysctls)),
-      { message: '' },
-    ),
-  );
+  return problemsIn({ findings: onceEach(nodes.flatMap(({ name }) => judgeSysctls(name, context.states[name]!.sysctls))) });
 }
 
 /** A package that was on a host before us may go with what it came for, as by apt autoremove. */
@@ -309,7 +304,7 @@ function ownStatus(context: Context, host: Host): OwnStatus {
     return [
       {
         name: unit.name,
-        active: found !== undefined && (found.loaded || isUp(found)) ? found.active : 'not installed',
+        active: isPresent(found) ? found!.active : 'not installed',
         enabled: found?.enabled ?? false,
         restarts: found?.restarts ?? 0,
         ...(unit.name === 'etcd.service' && hasLostData({ states }, host)

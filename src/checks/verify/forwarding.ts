@@ -1,6 +1,7 @@
 import { sh, type Shell } from '../../base/quote.ts';
 import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
+import { sysctlPath } from '../../engine/actions/sysctl.ts';
 import { asked } from './health.ts';
 import { failing, list, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
@@ -15,7 +16,9 @@ const NEEDED = {
 };
 
 /** Prints a line `KEY=VALUE` for each, without a value where the kernel lacks it. */
-const SYSCTLS: Shell = sh`for s_key in ${Object.keys(NEEDED)}; do echo "$s_key=$(cat "/proc/sys/$(echo "$s_key" | tr . /)" 2>/dev/null)"; done`;
+const SYSCTLS: Shell = Object.keys(NEEDED)
+  .map((key) => sh`echo ${key}="$(cat ${sysctlPath(key)} 2>/dev/null)"`)
+  .join('\n');
 const SYSCTL_LINE = /^(net\.[\w.-]+)=(\d*)$/gm;
 
 /** `sysctls`: what the kernel of a node has; of one that it lacks nothing is said. */

@@ -173,16 +173,7 @@ export function warning(
 export function verdict(findings: readonly VerifyFinding[], pass: { message: string; data?: unknown }): CheckResult {
   const data = pass.data === undefined ? {} : { data: pass.data };
   if (findings.length === 0) return { ok: 'pass', message: pass.message, ...data };
-  const grouped = new Map<string, VerifyFinding>();
-  for (const finding of findings) {
-    const key = JSON.stringify([finding.ok, finding.what]);
-    const same = grouped.get(key);
-    grouped.set(
-      key,
-      same ? { ...same, hosts: [...same.hosts, ...finding.hosts], evidence: joined([same.evidence, finding.evidence], '\n') } : finding,
-    );
-  }
-  const all = [...grouped.values()];
+  const all = onceEach(findings);
   const sorted = [...all.filter(({ ok }) => ok === 'fail'), ...all.filter(({ ok }) => ok === 'warn')];
   const hint = joined(
     sorted.map((finding) => finding.hint),
@@ -200,6 +191,20 @@ export function verdict(findings: readonly VerifyFinding[], pass: { message: str
     ...data,
     findings: sorted,
   };
+}
+
+/** What is found alike on several hosts, as one finding of all of them. */
+export function onceEach(findings: readonly VerifyFinding[]): VerifyFinding[] {
+  const grouped = new Map<string, VerifyFinding>();
+  for (const finding of findings) {
+    const key = JSON.stringify([finding.ok, finding.what]);
+    const same = grouped.get(key);
+    grouped.set(
+      key,
+      same ? { ...same, hosts: [...same.hosts, ...finding.hosts], evidence: joined([same.evidence, finding.evidence], '\n') } : finding,
+    );
+  }
+  return [...grouped.values()];
 }
 
 /** For what cannot be looked at because something else is broken, which has its own check. */

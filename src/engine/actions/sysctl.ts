@@ -13,7 +13,7 @@ export const sysctl: Kind<SysctlAction> = {
   shell: ({ settings }) =>
     Object.entries(settings)
       .map(([key, value]) => {
-        const path = pathOf(key);
+        const path = sysctlPath(key);
         return (
           sh`[ -e ${path} ] || { echo ${`the kernel has no ${key}`}; exit 1; }; s_v=$(tr '\t' ' ' <${path}); [ "$s_v" = ${value} ] || { note sysctls ${key}="$s_v"; ` +
           noteAlong(key) +
@@ -23,11 +23,11 @@ export const sysctl: Kind<SysctlAction> = {
       .join('\n'),
 };
 
-const pathOf = (key: string): string => `/proc/sys/${key.replaceAll('.', '/')}`;
+export const sysctlPath = (key: string): string => `/proc/sys/${key.replaceAll('.', '/')}`;
 
 const REDIRECTS = 'net.ipv4.conf.all.accept_redirects';
 
 /** What the kernel changes along with a key, either way. It is noted behind that key, and so put back after it. */
 function noteAlong(key: string): Shell {
-  return key === 'net.ipv4.ip_forward' ? sh`note sysctls ${REDIRECTS}="$(cat ${pathOf(REDIRECTS)})"; ` : '';
+  return key === 'net.ipv4.ip_forward' ? sh`note sysctls ${REDIRECTS}="$(cat ${sysctlPath(REDIRECTS)})"; ` : '';
 }

@@ -1,7 +1,7 @@
 import { sh, type Shell } from '../../base/quote.ts';
 import { KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
-import { isDown, isUp, type UnitState } from '../../engine/state.ts';
+import { isDown, isPresent, isUp, type UnitState } from '../../engine/state.ts';
 import type { WaitAction } from '../../engine/step.ts';
 import { stateOf, type Context } from '../context/context.ts';
 import { endedUnits } from '../issue-certificates.ts';
@@ -28,8 +28,7 @@ const stateOfUnit = (context: Context, host: Host, unit: string): UnitState | un
 /** Whether systemd takes orders for the unit. */
 export const isLoaded = (...of: Parameters<typeof stateOfUnit>): boolean => stateOfUnit(...of)?.loaded === true;
 
-/** Whether the host has the unit. One that was masked, or whose file is gone, runs on and is needed as before. */
-export const hasUnit = (...of: Parameters<typeof stateOfUnit>): boolean => isLoaded(...of) || isUp(stateOfUnit(...of));
+export const hasUnit = (...of: Parameters<typeof stateOfUnit>): boolean => isPresent(stateOfUnit(...of));
 
 export const isStopped = (...of: Parameters<typeof stateOfUnit>): boolean => isDown(stateOfUnit(...of));
 
