@@ -167,9 +167,9 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
     if (steps[0]!.host === OPERATOR) return runLocal(steps[0]!);
     for (const { id } of steps) sent.add(id);
     await runSteps(steps);
-    if (steps[0]!.lane === 'delivery') (await sharing)?.relay.ended(steps[0]!.host);
-    for (const { id } of steps) sent.delete(id);
     const failed = steps.find((step) => is(step.id, 'failed'));
+    if (steps[0]!.lane === 'delivery') (await sharing)?.relay.ended(steps[0]!.host, { hasFailed: failed !== undefined });
+    for (const { id } of steps) sent.delete(id);
     if (failed) skipAfter(failed);
   };
 
@@ -232,6 +232,8 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
           options.emit({ code: 'step.undone', step: nameOf(step) });
         } else if (report.kind === 'failed') {
           fail(step, `could not ${step.summary}`, { evidence: output.join('\n'), putBack });
+          // The next archive may be on its way still.
+          relay?.ended(host, { hasFailed: true });
         } else if (report.kind === 'displaced') {
           const cause = lapsed(host);
           fail(step, cause.message, { cause });

@@ -1,4 +1,4 @@
-import type { PassThrough, Writable } from 'node:stream';
+import type { Writable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
@@ -33,6 +33,9 @@ const OPENING_MS = 20_000;
 /** How long hosts wait for another one that takes no more of the archive that it is sent: nobody may keep all others waiting. */
 const PATIENCE_MS = 300_000;
 
+/** How long a host waits for the next bytes of a giver, who may serve up to seven others first. */
+const STALLED_SECONDS = 90;
+
 /** Archives that a host could not take from another one, after which it does not ask him again. */
 const MOST_FAILURES = 2;
 
@@ -46,17 +49,19 @@ const measured = { bytes: 16 << 20, ms: 500 };
 export const obtaining = (authorityPem: string | undefined): Shell =>
   authorityPem === undefined
     ? 's_obtain() { s_read "$3" >"$4"; }\ns_share() { :; }\n'
-    : scriptOf('engine/obtain', { AUTHORITY: authorityPem, GIVING });
+    : scriptOf('engine/obtain', { AUTHORITY: authorityPem, GIVING, STALLED: STALLED_SECONDS });
 
 /** Gives archives until its input ends. Prints `giving PORT`. */
 const givingScript = ({ certificatePem, keyPem, from }: GiverIdentity): Shell =>
   HEARING + scriptOf('engine/give', { CERTIFICATE: certificatePem, KEY: keyPem, FROM: from, GIVING, OPT });
 
-interface First {
+/** Of the link from here, by what the first host is sent that wants something. */
+interface Measurement {
   host: string;
-  slow: Promise<boolean>;
-  /** Known at last, and so. */
-  isFast?: boolean;
+  over: Promise<void>;
+  count(bytes: number): void;
+  /** Undefined: nothing has shown, and the next host is measured by. */
+  end(isSlow: boolean | undefined): void;
 }
 
 interface Giver {
@@ -73,7 +78,7 @@ interface Transfer {
 }
 
 interface Conversation {
-  stdin: PassThrough;
+  stdin: Writable;
   /** Is told of each piece. */
   onSent(bytes: number): void;
 }
@@ -84,7 +89,7 @@ export interface Relay {
   /** The host has an archive that it wanted, and its digest is right. Returns how many bytes of it were given by others. */
   arrived(host: string, delivery: Pick<Delivery, 'sha256' | 'size'>): number;
   /** The host takes nothing more for now. */
-  ended(host: string): void;
+  ended(host: string, how: { hasFailed: boolean }): void;
   /** Nobody gives any more, and nothing of it is left. */
   close(): Promise<void>;
 }
@@ -93,7 +98,8 @@ export interface Relay {
  * Brings archives to many hosts over a link that is slower than the ways between them: each goes over it once. Whoever was sent one gives it to the others, who
  * wait for that; who cannot reach him is sent it too. Where the link is fast, everybody is.
  */
-export function createRelay({ identity, isSlow }: Sharing, runner: (host: string) => Promise<Runner>): Relay {
+export function createRelay({ identity, isSlow: known }: Sharing, runner: (host: string) => Promise<Runner>): Relay {
+  let isSlow = known;
   const givers = new Map<string, Promise<Giver | undefined>>();
   const sessions: Session[] = [];
   /** By digest: hosts that have it and give. */
@@ -105,31 +111,19 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
   const { fail, isUseless } = failures();
   /** What was sent to whom: nobody is sent the same twice. */
   const sent = new Set<string>();
-  /** The first host that wanted something: by it the link is measured. */
-  let first: First | undefined;
-  let count = (_bytes: number): void => {};
-
-  const measure = async (): Promise<boolean> =>
-    new Promise((resolve) => {
-      let left = measured.bytes;
-      let timer: NodeJS.Timeout | undefined;
-      count = (bytes) => {
-        timer ??= setTimeout(() => resolve(true), measured.ms);
-        left -= bytes;
-        if (left > 0) return;
-        clearTimeout(timer);
-        resolve(false);
-      };
-    });
+  let measuring: Measurement | undefined;
 
   const isFast = async (host: string): Promise<boolean> => {
-    if (first === undefined) {
-      const begun: First = { host, slow: isSlow === undefined ? measure() : Promise.resolve(isSlow) };
-      first = begun;
-      void begun.slow.then((slow) => (begun.isFast = !slow));
+    while (isSlow === undefined) {
+      measuring ??= measurement(host, (verdict) => {
+        isSlow = verdict;
+        measuring = undefined;
+      });
+      // It would wait for itself.
+      if (measuring.host === host) return false;
+      await measuring.over;
     }
-    // It would wait for itself.
-    return first.host === host ? first.isFast === true : !(await first.slow);
+    return !isSlow;
   };
 
   const open = async (host: string): Promise<Giver | undefined> => {
@@ -176,7 +170,10 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
       if (giver) return giver;
       const other = receiving.get(sha256);
       if (other === undefined || other.host === host || isUseless(host, other.host, sha256)) break;
-      if (!(await other.isOver)) fail(host, other.host, sha256);
+      if (await other.isOver) continue;
+      fail(host, other.host, sha256);
+      // The first of those who waited is sent it in his place.
+      if (receiving.get(sha256) === other) over(sha256);
     }
     if (!receiving.has(sha256)) receiving.set(sha256, transferTo(host));
     if (!givers.has(host)) givers.set(host, open(host));
@@ -206,7 +203,7 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
         if (!stdin.write(chunk)) await drained(stdin);
         const awaited = receiving.get(sha256);
         if (awaited?.host === host) awaited.moved();
-        count(chunk.length);
+        if (measuring?.host === host) measuring.count(chunk.length);
         onSent(chunk.length);
       }
     },
@@ -215,10 +212,10 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
       if (receiving.get(sha256)?.host === host) over(sha256);
       return sent.has(`${host} ${sha256}`) ? 0 : size;
     },
-    ended(host) {
+    ended(host, { hasFailed }) {
       for (const [sha256, other] of receiving) if (other.host === host) over(sha256);
-      // All that it was sent was less than what tells a fast link.
-      if (first?.host === host) count(measured.bytes);
+      // Unless it failed, all that it wanted was less than what tells a fast link.
+      if (measuring?.host === host) measuring.end(hasFailed ? undefined : false);
     },
     async close() {
       await Promise.all(givers.values());
@@ -227,6 +224,23 @@ export function createRelay({ identity, isSlow }: Sharing, runner: (host: string
       await Promise.race([ended, delay(OPENING_MS, undefined, { ref: false })]);
     },
   };
+}
+
+function measurement(host: string, onEnd: Measurement['end']): Measurement {
+  let settle!: () => void;
+  const over = new Promise<void>((resolve) => (settle = resolve));
+  let left = measured.bytes;
+  let timer: NodeJS.Timeout | undefined;
+  const end: Measurement['end'] = (isSlow) => {
+    clearTimeout(timer);
+    onEnd(isSlow);
+    settle();
+  };
+  const count = (bytes: number): void => {
+    timer ??= setTimeout(() => end(true), measured.ms);
+    if ((left -= bytes) <= 0) end(false);
+  };
+  return { host, over, count, end };
 }
 
 interface Failures {

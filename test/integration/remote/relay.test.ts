@@ -127,9 +127,25 @@ test('what a host gives in place of an archive is refused, and the archive is se
   for (const host of NAMES) expect([host, has(host)]).toEqual([host, 'the kubelet\n']);
 });
 
+test('a host that stands still while it gives is given up, and the archive is sent', async () => {
+  for (const [name, host] of Object.entries(hosts))
+    hosts[name] = { ...host, run: (script, options) => host.run(script.replace(/^STALLED=.*/m, 'STALLED=1'), options) };
+  let frozen: string[] | undefined;
+  let done = 0;
+  const outcome = await deliver(() => {
+    frozen ??= atWork().filter((id) => readFileSync(`/proc/${id}/comm`, 'utf8') === 'openssl\n');
+    for (const id of frozen) process.kill(Number(id), ++done < NAMES.length ? 'SIGSTOP' : 'SIGCONT');
+  });
+  expect(frozen).toHaveLength(1);
+  expect(outcome).toMatchObject({ failures: [], done: NAMES.length });
+  for (const host of NAMES) expect([host, has(host)]).toEqual([host, 'the kubelet\n']);
+});
+
 test('of a host that gives more than the archive, hardly more is taken', () => {
   const taken = join(root, 'taken');
-  const giver = `timeout() { [ "$2" = bash ] || { printf 'HTTP/1.0 200 ok\\r\\n\\r\\n'; head -c 5000000 /dev/zero; }; }`;
+  const giver = `timeout() {
+  case $3 in openssl) printf 'HTTP/1.0 200 ok\\r\\n\\r\\n'; head -c 5000000 /dev/zero ;; head) command timeout "$@" ;; esac
+}`;
   const script = `${obtaining('authority')}\n${giver}\ns_report() { :; }\n! s_obtain 0 digest 10000 "$0"`;
   execFileSync('sh', ['-c', script, taken], { input: '127.0.0.1 1\n' });
   expect(statSync(taken).size).toBeGreaterThanOrEqual(10_000);

@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { PassThrough } from 'node:stream';
-import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
-import { createRelay } from '../../../src/engine/relay.ts';
+import { PassThrough, Writable } from 'node:stream';
+import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { createRelay, type Relay } from '../../../src/engine/relay.ts';
 import type { Runner } from '../../../src/remote/runner.ts';
 
 let root: string;
@@ -42,6 +42,40 @@ test('a host waits for another one as long as that takes more of the archive, an
   waiting.resume();
   await supplied;
   slow.destroy();
+});
+
+describe('of three hosts that want an archive over a slow link', () => {
+  /** Who has been told that it is sent the archive; nobody takes any of it. */
+  function asking(isSlow?: boolean): { relay: Relay; areSent(): string[] } {
+    const path = join(root, 'archive');
+    writeFileSync(path, Buffer.alloc(1 << 20));
+    const delivery = { name: 'kubelet', version: '1', digest: '', size: 1 << 20, sha256: '', compression: 'gzip', path } as const;
+    const none = (): Promise<never> => Promise.reject(new Error('nobody gives'));
+    const relay = createRelay({ ...(isSlow && { isSlow }), authorityPem: '', identity: none }, none);
+    const sent = new Set<string>();
+    for (const host of 'abc') {
+      const stdin = new Writable({ write: (chunk, _, done) => (String(chunk) === 'wait\n' ? done() : void sent.add(host)) });
+      void relay.supply(host, delivery, { stdin, onSent: () => {} });
+      streams.push(stdin);
+    }
+    return { relay, areSent: () => [...sent] };
+  }
+  const streams: Writable[] = [];
+  afterEach(() => streams.splice(0).forEach((stream) => stream.destroy()));
+
+  test('one is sent it in the place of the first, who stands still', async () => {
+    const { areSent } = asking(true);
+    await jest.advanceTimersByTimeAsync(301_000);
+    expect(areSent()).toEqual(['a', 'b']);
+  });
+
+  test('the link is measured by the second when the first has failed, and not taken for fast', async () => {
+    const { relay, areSent } = asking();
+    await jest.advanceTimersByTimeAsync(0);
+    relay.ended('a', { hasFailed: true });
+    await jest.advanceTimersByTimeAsync(0);
+    expect(areSent()).toEqual(['a', 'b']);
+  });
 });
 
 test('where no host reaches another one, each tries a few givers, and each giver is tried by a few', async () => {
