@@ -30,7 +30,7 @@ const keyBody = [
 /** Last words of a name, as in DB_TOKEN. Of names in one word only known ones: imagePullSecret names a thing, InvalidToken an error, NOPASSWD a rule. */
 const lastWords = [
   'client-key-data|clientKeyData|passwd|secretbox|aescbc',
-  '(?:client)?secret|(?:access|refresh|auth|api)?token',
+  '(?:client)?secret|(?:access|refresh|auth|api|identity)?token',
   '(?:private|api|access|secretAccess)[-_]?key|secret[-_]key',
 ].join('|');
 const secretName = `(?:password|passphrase|(?<![a-z0-9])(?:${lastWords}))`;
@@ -60,9 +60,11 @@ const shapes: readonly RegExp[] = [
   // Bootstrap tokens (bootstrap.kubernetes.io: 6 characters, a dot, 16 characters).
   /()((?<![\w.-])[a-z0-9]{6}\.[a-z0-9]{16}(?![\w-]|\.\w))/g,
   /(\bbearer\s+)([\w.~+/=-]{8,})/gi,
-  new RegExp(String.raw`(\bauthorization${anyQuote}\s*:\s*${anyQuote}basic\s+)([\w+/=-]+)`, 'gi'),
+  new RegExp(String.raw`(\bauthorization${anyQuote}\s*[:=]\s*(?:\[\s*)?${anyQuote}basic\s+)([\w+/=-]+)`, 'gi'),
   // Fields of kubeconfigs, encryption configurations and the like, as YAML, JSON, flags or environment.
   new RegExp(String.raw`(${secretName}${anyQuote}[ \t]*[:=][ \t]*)(?!${noSecret})(${secretValue})`, 'gi'),
+  // A login at a registry, in the files of containerd and docker.
+  new RegExp(String.raw`((?<![\w.-])auth${anyQuote}[ \t]*[:=][ \t]*(?:${escapedQuote}|["']))([A-Za-z0-9+/]{8,}=*)`, 'g'),
   // Credentials in a URL.
   /(:\/\/[^\s:/?#@"<>]*:)([^\s/?#"<>]+)(?=@)/g,
   // A token in the place of the user.

@@ -1,6 +1,8 @@
+import { lockedIn } from '../artifacts/lock-file.ts';
 import type { Artefact } from '../artifacts/types.ts';
 import { count } from '../base/words.ts';
 import type { Phase } from '../engine/phase.ts';
+import { digestOfWish } from '../engine/plan.ts';
 import { OPERATOR } from '../engine/step.ts';
 import { plannedHosts, type Context } from './context/context.ts';
 import { artefactNames, artefactOf, bundledPackages, delivery, isDelivered } from './deliver-artifacts.ts';
@@ -10,6 +12,8 @@ import { fetchStep } from './steps/step-ids.ts';
 
 export interface FetchParameters {
   artefacts: readonly Artefact[];
+  /** Where nothing is known of their bytes, a digest of where they come from: a saved plan is not for those of another site. */
+  from?: string;
 }
 
 export const fetchArtifacts: Phase<Context> = {
@@ -19,7 +23,8 @@ export const fetchArtifacts: Phase<Context> = {
   plan(context) {
     const artefacts = artefactsToFetch(context);
     if (artefacts.length === 0) return [];
-    const parameters: FetchParameters = { artefacts };
+    const isKnown = artefacts.every((artefact) => lockedIn(context.lock, artefact) !== undefined);
+    const parameters: FetchParameters = { artefacts, ...(isKnown ? {} : { from: digestOfWish(originOf(context)) }) };
     return [
       {
         id: fetchStep,
@@ -30,6 +35,11 @@ export const fetchArtifacts: Phase<Context> = {
     ];
   },
 };
+
+/** Without the path of a bundle, which is another in each checkout. */
+function originOf({ cluster: { artifacts } }: Context): unknown {
+  return typeof artifacts.source === 'object' && 'bundle' in artifacts.source ? { ...artifacts, source: 'bundle' } : artifacts;
+}
 
 /** What hosts lack; each artefact once. Who leaves the cluster file's changes to apply needs only what they have had. */
 export function artefactsToFetch(context: Context): Artefact[] {

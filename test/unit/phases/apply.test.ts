@@ -173,3 +173,9 @@ describe('components', () => {
     }
   });
 });
+
+test('a plan for binaries of which nothing is known yet is another one when they come from elsewhere', () => {
+  const from = (source: string): string => makePlan(apply, contextOf(`  artifacts: { source: ${source} }`), {}).digest;
+  expect(from('{ mirror: "https://a.example" }')).not.toBe(from('{ mirror: "https://b.example" }'));
+  expect(from('{ bundle: /a/b.tar }')).toBe(from('{ bundle: /c/b.tar }'));
+});
