@@ -57,8 +57,8 @@ interface Alike {
  * that have lost what they had get a step of their own, which is drift whatever is pending for the others.
  */
 function settingSteps(context: Context, observer: Host, { hosts: all, left }: Alike): Desired[] {
-  // However they are set.
-  const wishFor = (hosts: readonly Host[]): string => digestOfWish([hosts.map(({ name }) => name), settingsOf(hosts[0]!), left]);
+  // However they are set, and whatever had to be taken off for it: that stood in the last place, and hosts have records of it.
+  const wishFor = (hosts: readonly Host[]): string => digestOfWish([hosts.map(({ name }) => name), settingsOf(hosts[0]!), []]);
   const stepFor = (hosts: readonly Host[], slug: string): Desired => ({
     id: stepId(observer.name, 'nodes', slug),
     host: observer.name,
@@ -210,7 +210,7 @@ function leftOn(context: Context): (host: Host) => string[] {
     const node = nodes?.get(host.name);
     if (node === undefined) return [];
     const [has, wanted] = [keysOf(node), keysOf(settingsOf(host))];
-    return [...new Set([...node.ours, ...ALWAYS_OURS])].filter((key) => has.includes(key) && !wanted.includes(key)).sort();
+    return (node.ours.length > 0 ? node.ours : ALWAYS_OURS).filter((key) => has.includes(key) && !wanted.includes(key)).sort();
   };
 }
 

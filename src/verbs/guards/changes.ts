@@ -1,7 +1,7 @@
 import semver from 'semver';
 import { SlipwayError, SlipwayErrors } from '../../base/errors.ts';
 import { several } from '../../base/words.ts';
-import { apiNames, controlPlanes, isControlPlane, isEtcdMember, isNode, isServer } from '../../components/topology.ts';
+import { API_PORT, apiNames, controlPlanes, isControlPlane, isEtcdMember, isNode, isServer } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { hasData, knownMembers, peerUrl } from '../../view/members.ts';
@@ -230,22 +230,22 @@ function movedMembers(context: Context): SlipwayError[] {
  */
 function endpointChanges(context: Context): SlipwayError[] {
   const planes = controlPlanes(context.cluster);
-  const certified = [
-    '127.0.0.1',
-    ...apiNames(context.cluster),
-    ...planes.flatMap(({ name, address, privateAddress }) => [name, address, privateAddress]),
-  ];
-  const used = new Set(planes.flatMap(({ name }) => runningOn(context, name).endpoint ?? []));
-  return [...used]
-    .filter((name) => !certified.includes(name))
-    .map(
-      (name) =>
-        new SlipwayError(`nodes reach the API at ${name}, which would leave the certificates of the API servers before they have changed`, {
-          code: 'ENDPOINT_IN_USE',
-          category: 'refused',
-          hint: `add ${name} to api.certSANs; it may go when slipway apply has come to its end on all nodes`,
-        }),
-    );
+  const ofAll = ['127.0.0.1', ...apiNames(context.cluster)];
+  const ofOne = planes.flatMap(({ name, address, privateAddress }) => [name, address, privateAddress]);
+  const lost = planes.flatMap(({ name }) => {
+    const { endpoint, endpointPort = API_PORT } = runningOn(context, name);
+    // On another port of a control plane is a load balancer, which leads to all of them.
+    const leadsToOne = endpointPort === API_PORT || planes.length === 1;
+    return endpoint === undefined || ofAll.includes(endpoint) || (leadsToOne && ofOne.includes(endpoint)) ? [] : [endpoint];
+  });
+  return [...new Set(lost)].map(
+    (name) =>
+      new SlipwayError(`nodes reach the API at ${name}, which would leave the certificates of the API servers before they have changed`, {
+        code: 'ENDPOINT_IN_USE',
+        category: 'refused',
+        hint: `add ${name} to api.certSANs; it may go when slipway apply has come to its end on all nodes`,
+      }),
+  );
 }
 
 /** Nodes ignore the leases of another backend than their own: between those that have changed and those that have not, no packet of a pod passes. */

@@ -401,6 +401,12 @@ describe('drift', () => {
       ]);
     });
 
+    test('leaves a node the taint of a control plane that somebody else has given it', () => {
+      const byHand = (text: string): string =>
+        `${text.replace(/^label w-2 .*/gm, '')}\nready w-2 True\ntaint w-2 node-role.kubernetes.io/control-plane=:NoSchedule`;
+      expect(summaries({ 'cp-1': told('nodes', byHand) })).toEqual(['set labels and taints of w-2']);
+    });
+
     test('is an object of your manifests that was deleted, while their files are the same', () => {
       const manifests = parseManifests([{ path: 'a.yaml', text: 'apiVersion: v1\nkind: ConfigMap\nmetadata: { name: a }\n' }]);
       const after = (applied: string): string[] =>

@@ -344,6 +344,16 @@ describe('what a running cluster cannot change', () => {
     expect(sent('', 'w-1')).toEqual([]);
   });
 
+  test('a load balancer on one of several control planes leads to the others too, which do not have its address', () => {
+    const planes = contextOf('', (cluster) => ({
+      ...cluster,
+      hosts: cluster.hosts.map((host) => ({ ...host, roles: cluster.hosts[0]!.roles })),
+    }));
+    const sent = (port: number): string[] => refusals(running(planes, (text) => `${text}\nendpoint 10.0.0.11:${port}`));
+    expect(sent(8443)).toEqual([expect.stringMatching(/^ENDPOINT_IN_USE nodes reach the API at 10\.0\.0\.11, /)]);
+    expect(sent(6443)).toEqual([]);
+  });
+
   test('a line that the host makes up is not believed', () => {
     expect(refusals(running(contextOf(), () => 'runs kube-apiserver 1.2.3;id\nflag kube-apiserver cluster-cidr=$(id)'))).toEqual([]);
   });
