@@ -51,7 +51,8 @@ function releasing(path: string): () => Promise<void> {
 
 async function livingClaim(directory: string, mine: string): Promise<string | undefined> {
   for (const name of await readdir(directory)) {
-    if (name === mine) continue;
+    // What macOS leaves in directories is nobody's claim.
+    if (name === mine || name.startsWith('.')) continue;
     if (await isDead(parse(name))) await rm(join(directory, name), { force: true });
     else return name;
   }

@@ -1,15 +1,21 @@
 import { randomBytes } from 'node:crypto';
 import { chmod, mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { codeOf } from '../base/errors.ts';
 import { syncDirectory } from '../base/files.ts';
 
 const temporary = /^\.[^/]+\.[0-9a-f]{16}\.tmp$/;
+
+/** Modes are set again against a umask that takes the owner's rights. A file system of Windows may refuse that; that keys are open there is warned of. */
+function unlessWithoutModes(error: unknown): void {
+  if (!['EPERM', 'ENOTSUP'].includes(codeOf(error) ?? '')) throw error;
+}
 
 /** Makes a directory, and parents that are missing, 0700. One that is there stays as it is. */
 export async function makePrivateDirectory(path: string): Promise<void> {
   const created = await mkdir(path, { recursive: true, mode: 0o700 });
   if (created === undefined) return;
-  await chmod(path, 0o700);
+  await chmod(path, 0o700).catch(unlessWithoutModes);
   await syncDirectory(dirname(path));
 }
 
@@ -19,7 +25,7 @@ export async function writePrivateFile(path: string, bytes: string | Buffer | As
   const file = await open(name, 'wx', 0o600);
   try {
     try {
-      await file.chmod(0o600);
+      await file.chmod(0o600).catch(unlessWithoutModes);
       // Each is written where the one before has ended.
       if (typeof bytes === 'object' && Symbol.asyncIterator in bytes) for await (const chunk of bytes) await file.writeFile(chunk);
       else await file.writeFile(bytes);

@@ -3,9 +3,12 @@ import type { Authentication } from './authentication.ts';
 import { passwordWithheld, remoteError } from './errors.ts';
 import type { Target } from './target.ts';
 
+/** Since macOS 15. */
+const LOCAL_NETWORK = 'macOS says the same to a terminal that is not allowed the Local Network (System Settings, Privacy & Security).';
+
 const networkHints: Record<string, string> = {
   ECONNREFUSED: 'Nothing listens there: check the port, and that sshd runs.',
-  EHOSTUNREACH: 'No route to the host: check the address, and that the host is up.',
+  EHOSTUNREACH: `No route to the host: check the address, and that the host is up.${process.platform === 'darwin' ? ` ${LOCAL_NETWORK}` : ''}`,
   ENETUNREACH: 'This machine has no route to that network.',
   ENOTFOUND: 'The name does not resolve: check its spelling, or use an IP address.',
   EAI_AGAIN: 'The name server did not answer.',

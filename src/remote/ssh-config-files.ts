@@ -3,12 +3,15 @@ import { matchesPattern } from './known-hosts.ts';
 
 /**
  * Tells the addresses that ssh's files may say something of which they do not say of all. Takes what `ssh -v` prints, which names the files. Undefined: no file
- * was named, or it depends on more than names (Match, tokens for the host, canonical names).
+ * was named, one cannot be read, or it depends on more than names (Match, tokens for the host, canonical names).
  */
 export async function particularHosts(printed: string): Promise<((address: string) => boolean) | undefined> {
   const files = [...printed.matchAll(/^debug1: Reading configuration data (.+?)\r?$/gm)].map(([, file]) => file!);
-  const lines = (await Promise.all([...new Set(files)].map((file) => readFile(file, 'utf8')))).flatMap((text) =>
-    text
+  // ssh names what a pattern of Include has matched, directories too.
+  const texts = await Promise.all([...new Set(files)].map((file) => readFile(file, 'utf8').catch(() => undefined)));
+  if (texts.includes(undefined)) return undefined;
+  const lines = texts.flatMap((text) =>
+    text!
       .split('\n')
       .map((line) => line.trim())
       .filter((line) => line !== '' && !line.startsWith('#')),

@@ -29,8 +29,9 @@ async function filesAt(path: string, where: Where): Promise<string[]> {
   return reading(path, where, async () => {
     if (!(await stat(path)).isDirectory()) return [path];
     const names = await readdir(path);
+    // Not what is hidden, as the files are that macOS and editors put beside others.
     return names
-      .filter((name) => /\.(ya?ml|json)$/.test(name))
+      .filter((name) => /^[^.].*\.(ya?ml|json)$/.test(name))
       .sort()
       .map((name) => join(path, name));
   });

@@ -38,7 +38,8 @@ async function clusterFile(...manifests: string[]): Promise<string> {
   return file;
 }
 
-test('files are taken as they are listed, those of a directory by name', async () => {
+test('files are taken as they are listed, those of a directory by name unless they are hidden', async () => {
+  await writeFile(at('more/._a.yaml'), 'Mac OS X');
   const { objects } = await readManifests(await loadCluster(await clusterFile('more', 'one.yaml', 'more/a.yaml')));
   expect(objects.map(({ name }) => name)).toEqual(['a', 'b', 'c', 'one']);
 });

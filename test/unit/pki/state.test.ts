@@ -1,5 +1,5 @@
 import { createHash, createPrivateKey } from 'node:crypto';
-import { chmod, mkdtemp, readFile, readdir, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, mkdtemp, readFile, readdir, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
@@ -217,6 +217,12 @@ describe('a damaged directory is refused before anything is planned', () => {
 });
 
 describe('two writers', () => {
+  test('the Finder is none of them', async () => {
+    await mkdir(join(directory, 'lock'), { recursive: true });
+    await writeFile(join(directory, 'lock/.DS_Store'), '');
+    await expect((await open()).lock()).resolves.toBeDefined();
+  });
+
   test('the second is told who holds the directory and what to do', async () => {
     const first = await open();
     await first.createAuthority('etcd');

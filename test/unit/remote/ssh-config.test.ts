@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir, tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -41,6 +41,14 @@ test('without any configuration the defaults of OpenSSH count', async () => {
   expect(target.algorithms).toBeUndefined();
   expect(target.knownHosts.slice(0, 2)).toEqual([home('.ssh/known_hosts'), home('.ssh/known_hosts2')]);
   expect(target.knownHosts).toContain('/etc/ssh/ssh_known_hosts');
+});
+
+test('a directory among what is included is no obstacle, as it is none to ssh', async () => {
+  mkdirSync(join(directory, 'config.d/old'), { recursive: true });
+  const configFile = join(directory, 'including');
+  writeFileSync(configFile, `Include ${directory}/config.d/*\nUser all\n`);
+  const target = await resolveTarget({ address: 'cp-1', become: 'sudo', hostKeys: 'strict', jump: [] }, { configFile, shared: new Map() });
+  expect(target.user).toBe('all');
 });
 
 test('ssh is asked once for all hosts of which its files say nothing in particular', async () => {
