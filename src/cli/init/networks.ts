@@ -19,9 +19,22 @@ function networksOf(facts: Facts): { cidr: string; place: Place }[] {
     .flatMap(({ name, addresses }) =>
       addresses
         .filter(({ address }) => isIPv4(address) && !['loopback', 'linkLocal'].includes(rangeOf(address)))
-        .map(({ address, prefix }) => ({ cidr: networkOf(`${address}/${prefix}`), place: { address, interface: name } })),
+        .map(({ address, prefix }, _, all) => {
+          const place = { address, interface: name };
+          return {
+            cidr: (prefix === 32 && all.length === 1 ? routedTo(facts, place) : undefined) ?? networkOf(`${address}/${prefix}`),
+            place,
+          };
+        }),
     );
 }
+
+/** Providers give an address without a network, and a route to the network that it is in. */
+const routedTo = ({ routes }: Facts, place: Place): string | undefined =>
+  routes.find(
+    ({ destination, device }) =>
+      device === place.interface && destination !== 'default' && !destination.endsWith('/32') && contains(destination, place.address),
+  )?.destination;
 
 export interface SharedNetwork {
   cidr: string;
@@ -147,7 +160,11 @@ export function proposeNodeNetwork(hosts: readonly HostEntry[], facts: ReadonlyM
   const known = lookedAt(hosts, facts);
   const shared = nodeNetworks(hosts, facts);
   const isUsual = ({ places }: SharedNetwork): boolean => places.every(({ address }, i) => address === usualAddress(known[i]!));
-  const better = shared.find((network) => !isPublic(network.places[0]!.address) && !isUsual(network));
+  const others = shared.filter((network) => !isPublic(network.places[0]!.address) && !isUsual(network));
+  // A private address beside a public one may be for the provider alone, as DigitalOcean's anchor is.
+  const isApart = ({ places: [place] }: SharedNetwork): boolean =>
+    !networksOf(known[0]!.facts).some((other) => other.place.interface === place!.interface && isPublic(other.place.address));
+  const better = others.find(isApart) ?? others[0];
   if (better !== undefined && usualFault(known) !== undefined) return better.cidr;
   return known.some(isStrange) ? ((shared.find(isUsual) ?? better)?.cidr ?? '') : '';
 }

@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { chooseNetworks, sharedNetworks } from '../../../src/cli/init/networks.ts';
+import { keyOf } from '../../../src/cli/init/hosts-input.ts';
+import { chooseNetworks, proposeNodeNetwork, sharedNetworks } from '../../../src/cli/init/networks.ts';
 import { assignRoles, possibleCounts, proposeRoles } from '../../../src/cli/init/roles.ts';
 import type { Facts } from '../../../src/facts/facts.ts';
 import { healthy } from '../preflight/hosts.ts';
@@ -65,6 +66,29 @@ describe('networks', () => {
   test('of container bridges, and with one address on every host, are no shared networks', () => {
     const bridged = [a, b].map((facts) => withInterface(withInterface(facts, 'docker0', '172.17.0.1', 16), 'eth1', '192.168.122.1'));
     expect(sharedNetworks(bridged).map(({ cidr }) => cidr)).toEqual(['10.0.0.0/24']);
+  });
+  describe('for nodes with public addresses', () => {
+    const link = (name: string, ...addresses: string[]): Facts['interfaces'][number] => ({
+      ...{ name, mac: '', mtu: 1500, up: true },
+      addresses: addresses.map((one) => ({ address: one.split('/')[0]!, prefix: Number(one.split('/')[1]) })),
+    });
+    function proposed(of: (n: number) => Partial<Facts>): string {
+      const hosts = [1, 2].map((n) => ({ address: `164.90.1.${n}` }));
+      return proposeNodeNetwork(hosts, new Map(hosts.map((host, i) => [keyOf(host), { ...a, ...of(i + 1) }])));
+    }
+    test('are not those of anchor addresses, which lead nowhere', () => {
+      const droplet = (n: number): Partial<Facts> => ({
+        interfaces: [link('eth0', `164.90.1.${n}/20`, `10.19.0.${n}/16`), link('eth1', `10.114.0.${n}/20`)],
+      });
+      expect(proposed(droplet)).toBe('10.114.0.0/20');
+    });
+    test('may be known by a route alone', () => {
+      const routed = (n: number): Partial<Facts> => ({
+        interfaces: [link('eth0', `164.90.1.${n}/32`), link('enp7s0', `10.0.0.${n + 1}/32`)],
+        routes: [{ destination: '10.0.0.0/16', via: '10.0.0.1', device: 'enp7s0', source: undefined }],
+      });
+      expect(proposed(routed)).toBe('10.0.0.0/16');
+    });
   });
   test('for pods and services are the usual ones where they are free', () => {
     expect(chooseNetworks([a, b], 2)).toEqual({ podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' });
