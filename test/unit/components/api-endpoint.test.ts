@@ -36,6 +36,6 @@ test('an API server that is leaving is turned away from only where there is anot
     ...cluster,
     hosts: cluster.hosts.map((host) => ({ ...host, roles: cluster.hosts[0]!.roles })),
   });
-  expect(checksOf()).toEqual(['/readyz?exclude=shutdown']);
+  expect(checksOf()).toEqual(['/readyz?exclude=shutdown&exclude=etcd&exclude=etcd-readiness']);
   expect(checksOf(allAlike)).toEqual(['/readyz', 'L7OKC']);
 });
