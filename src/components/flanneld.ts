@@ -16,20 +16,24 @@ const CLEAR = `${CONFIG}/clear-other-backends`;
 /** Whether what pods send elsewhere gets the address of their node. */
 export const masquerades = ({ components }: Cluster): boolean => !isOff(components['flanneld']?.args['ip-masq']);
 
+const TELL_NETWORKD = `${CONFIG}/tell-networkd`;
+
 /** Daemons that would look after our links too: where they are told not to, and how they read that. */
 const managers = {
   // Sorts before others: the first file that matches a link counts.
   'systemd-networkd': {
     path: '/etc/systemd/network/00-slipway.network',
     template: 'flanneld/networkd.network.hbs',
-    reload: 'networkctl reload',
+    tell: TELL_NETWORKD,
   },
   NetworkManager: {
     path: '/etc/NetworkManager/conf.d/slipway.conf',
     template: 'flanneld/network-manager.conf.hbs',
-    reload: 'systemctl reload NetworkManager.service',
+    // To reload all would have it write /etc/resolv.conf anew, whoever has written that since.
+    tell: '/usr/bin/nmcli general reload conf',
   },
 } as const;
+const networkd = managers['systemd-networkd'];
 
 /** What every boot takes away: whether pods are still in that network is for flanneld to say. */
 export const CNI_CONFIG = '/etc/cni/net.d/10-slipway.conflist';
@@ -121,6 +125,9 @@ export const flanneld: Component = {
         },
         // networkd is no root.
         ...present.map(({ path, template }) => ({ path, from: { template, data: {} }, mode: '0644' })),
+        ...(present.includes(networkd)
+          ? [{ path: TELL_NETWORKD, from: { template: 'flanneld/tell-networkd.sh.hbs', data: { file: networkd.path } }, mode: '0700' }]
+          : []),
       ],
       certificates: inEtcd
         ? [
@@ -142,7 +149,7 @@ export const flanneld: Component = {
           node: host.name,
           clearOtherBackends: CLEAR,
           writeCniConfig: `${CONFIG}/write-cni-config`,
-          reloads: present.map(({ reload }) => `/bin/${reload}`),
+          tellManagers: present.map(({ tell }) => tell),
         },
         restartOnRenewal: inEtcd ? ['flannel-etcd'] : [],
         reads: inEtcd ? [] : ['authority:kubernetes'],

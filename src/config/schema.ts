@@ -56,7 +56,7 @@ const host = z.strictObject({
   privateAddress: fields.privateAddress
     .optional()
     .describe(
-      "IPv4 address for the cluster's own traffic (node address, etcd, API server, flannel). Default: address when it is an IPv4 address, else what the host reports.",
+      "IPv4 address for the cluster's own traffic (node address, etcd, API server, flannel). Default: address when it is an IPv4 address, else what the host reports, and from then on that one for as long as the host has it.",
     ),
   interface: fields.interfaceName
     .optional()

@@ -8,6 +8,8 @@ export interface ClusterTraces {
   id?: string | undefined;
   /** sha256 of the certificate of the `kubernetes` authority. */
   authority?: string | undefined;
+  /** The private address that its daemons were given. */
+  address?: string | undefined;
 }
 
 /** What one host is, as read by the facts script in one round trip. Sizes in bytes, times in milliseconds since 1970 unless named otherwise. */
@@ -52,13 +54,14 @@ export interface Facts {
   swap: readonly { device: string; size: number }[];
   /**
    * What sets kernel parameters at boot in files that sort behind most others, and services that make swap without swap.target. `cloudInit`: it is still
-   * making the host what it is to be.
+   * making the host what it is to be. `selinux`: it will be enforcing.
    */
   boot?:
     | {
         sysctls: readonly { place: string; key: string; value: string }[];
         swapServices: readonly string[];
         cloudInit?: boolean | undefined;
+        selinux?: boolean | undefined;
       }
     | undefined;
   /** Daemons that look after network interfaces, and are at work. */
@@ -77,11 +80,19 @@ export interface Facts {
     tun?: boolean | undefined;
     /** Modules that exist and have not been loaded yet, of: vxlan, overlay, br_netfilter, wireguard, ip_vs, nf_tables. */
     unloaded?: readonly string[] | undefined;
+    /** Those of the same modules that a file of modprobe.d keeps from being loaded. */
+    barred?: readonly { module: string; file: string }[] | undefined;
+    /** The version of ZFS, where that is loaded. */
+    zfs?: string | undefined;
     /** Whether nf_conntrack_max can be written. */
     conntrackWritable: boolean;
     /** Whether a negative oom_score_adj can be set. */
     oomScoreAdjNegative: boolean;
     inotifyInstances: number;
+    /** What a container may not do: set kernel parameters outside of `net`, read the kernel's log. */
+    lacks?: readonly ('sysctls' | 'kmsg')[] | undefined;
+    /** Bridges with guests and a network card, while what bridges pass on is not shown to the rules of FORWARD. */
+    unfilteredBridges?: readonly string[] | undefined;
   };
   iptables: { present: boolean; mode: 'nft' | 'legacy' | 'unknown'; version: string; forwardPolicy: 'ACCEPT' | 'DROP' | 'unknown' };
   /** firewalld, ufw, nftablesService: active now or at the next boot; docker: its daemon is installed. */
@@ -94,6 +105,8 @@ export interface Facts {
     dropChains?: readonly { family: string; table: string; chain: string; hook: 'input' | 'forward' }[] | undefined;
     /** One of them is in the tables of iptables-legacy. */
     legacyDrops?: boolean | undefined;
+    /** A file that gives iptables its rules at boot, and has some of a cluster's. */
+    saved?: string | undefined;
     /** Whom the host was last told to let in; undefined: it never was. */
     admitted?: readonly { cidr: string; port: number }[] | undefined;
   };

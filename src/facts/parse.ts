@@ -1,7 +1,7 @@
 import { SlipwayError } from '../base/errors.ts';
 import type { ClusterTraces, Facts } from './facts.ts';
 import { readAddresses, readAdmitted, readChains, readLinks, readRoute, readRoutes, readSockets } from './network-output.ts';
-import { address, hostnameOf, printable, wholeNumber, word } from './values.ts';
+import { address, hostnameOf, isInterfaceName, printable, wholeNumber, word } from './values.ts';
 
 // Maps: an object has a `constructor` for the host that says so.
 const architectures = new Map(Object.entries({ x86_64: 'amd64', aarch64: 'arm64', armv7l: 'arm', i686: '386' }));
@@ -31,6 +31,7 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
   const container = files.get('/run/systemd/container');
   const commands = section('commands');
   const chains = readChains(section('chains'));
+  const saved = /^saved (\/[\w./]{1,100})$/m.exec(section('chains').join('\n'))?.[1];
   const services = readServices(section('services'));
   const present = commands.includes('iptables');
   const memory = keyed(section('memory'), ':');
@@ -89,9 +90,18 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
       nftables: features.has('nftables'),
       tun: features.has('tun'),
       unloaded: section('features').flatMap((line) => (line.startsWith('unloaded ') ? [line.slice(9)] : [])),
+      barred: section('features').flatMap((line) => {
+        const [, module, file] = /^barred (\w+) ([\w./-]{1,300})$/.exec(line) ?? [];
+        return module === undefined ? [] : [{ module, file: file! }];
+      }),
+      zfs: word(files.get('/sys/module/zfs/version')) || undefined,
       conntrackWritable: features.has('conntrack'),
       oomScoreAdjNegative: features.has('oom'),
       inotifyInstances: wholeNumber(files.get('/proc/sys/fs/inotify/max_user_instances')),
+      lacks: (['sysctls', 'kmsg'] as const).filter((what) => section('features').includes(`lacks ${what}`)),
+      unfilteredBridges: section('features')
+        .map((line) => /^unfiltered (.*)$/.exec(line)?.[1])
+        .filter(isInterfaceName),
     },
     iptables: {
       present,
@@ -112,6 +122,7 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
       nftablesService: services.has('nftables'),
       dropChains: chains.drop,
       ...(section('chains').includes('legacy drops') ? { legacyDrops: true } : {}),
+      ...(saved === undefined ? {} : { saved }),
       ...(section('admitted').length === 0 ? {} : { admitted: readAdmitted(section('admitted')) }),
     },
     fapolicyd: services.has('fapolicyd') && !services.has('fapolicyd-rules'),
@@ -139,7 +150,9 @@ function readCluster(lines: readonly string[]): ClusterTraces | undefined {
     id: first(/^id ([0-9a-f]{32})$/),
     authority: first(/^authority ([0-9a-f]{64}) /),
   };
-  return Object.values(traces).every((value) => value === undefined) ? undefined : traces;
+  if (Object.values(traces).every((value) => value === undefined)) return undefined;
+  // Others have units of these names too: it is no trace by itself.
+  return { ...traces, address: address(first(/^--[a-z-]+=(?:https:\/\/)?([\d.]+)$/)) };
 }
 
 function split(stdout: string): Map<string, string[]> {
@@ -189,6 +202,7 @@ function readBoot(lines: readonly string[]): Facts['boot'] {
     }),
     swapServices: lines.flatMap((line) => (line.startsWith('swap ') ? [word(line.slice(5))] : [])),
     cloudInit: lines.includes('cloud-init'),
+    selinux: lines.includes('selinux'),
   };
 }
 

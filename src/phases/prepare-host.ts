@@ -82,7 +82,7 @@ function formerFiles(context: Context, host: Host): Desired[] {
 
 /** A kernel that has the features needs no modules; one that has them as modules may not have loaded them yet. */
 function modules(context: Context, host: Host): Desired[] {
-  const { unloaded = [] } = context.facts[host.name]!.kernelFeatures;
+  const { unloaded = [], unfilteredBridges = [] } = context.facts[host.name]!.kernelFeatures;
   if (!isNode(host) || !kernelModules.some((name) => unloaded.includes(name))) return [];
   return [
     {
@@ -92,7 +92,14 @@ function modules(context: Context, host: Host): Desired[] {
       drift: true,
       action: {
         kind: 'script',
-        script: `for m in ${kernelModules.join(' ')}; do [ -d /sys/module/$m ] || note modules "$m"; done\nmodprobe -a ${kernelModules.join(' ')}`,
+        script: [
+          `for m in ${kernelModules.join(' ')}; do [ -d /sys/module/$m ] || note modules "$m"; done`,
+          // br_netfilter comes with all of them on, and stays for as long as there is a bridge.
+          ...(unfilteredBridges.length > 0 && unloaded.includes('br_netfilter')
+            ? ['for t in ip ip6 arp; do note sysctls "net.bridge.bridge-nf-call-${t}tables=0"; done']
+            : []),
+          `modprobe -a ${kernelModules.join(' ')}`,
+        ].join('\n'),
       },
     },
   ];

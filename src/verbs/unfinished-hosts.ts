@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { isSlipwayError } from '../base/errors.ts';
 import { sh } from '../base/quote.ts';
 import { several } from '../base/words.ts';
-import { cloudInit } from '../checks/preflight/cloud-init.ts';
+import { cloudInit, isUnfinished } from '../checks/preflight/cloud-init.ts';
 import type { Gathered } from '../engine/pipeline.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
 import type { OpenCluster, Whom } from './open/cluster.ts';
@@ -28,7 +28,7 @@ type Opened = Pick<OpenCluster, 'gather' | 'runner' | 'skipCheck' | 'emit' | 'st
 export async function gatherFinished(open: Opened, whom: Whom): Promise<Gathered<Context>> {
   const gathered = await open.gather(whom);
   const { context } = gathered;
-  const unfinished = plannedHosts(context).flatMap(({ name }) => (context.facts[name]?.boot?.cloudInit ? [name] : []));
+  const unfinished = plannedHosts(context).flatMap(({ name }) => (isUnfinished(context.facts[name]) ? [name] : []));
   if (unfinished.length === 0 || open.skipCheck.includes(cloudInit.id)) return gathered;
   open.emit({
     code: 'stage',

@@ -24,6 +24,16 @@ mkdir -p /etc/NetworkManager/conf.d && printf '[main]\\ndns=none\\n[keyfile]\\nu
 export DEBIAN_FRONTEND=noninteractive
 apt-get -qq update && apt-get -qq install -y --no-install-recommends network-manager >/dev/null`;
 
+/** A bridge with a link that is made of the network card and two guests, behind a firewall that forwards nothing. */
+const GUESTS = `DEBIAN_FRONTEND=noninteractive apt-get -qq install -y --no-install-recommends iptables iputils-ping >/dev/null
+systemctl stop NetworkManager
+ip link add br0 up type bridge && ip link add link eth0 name eth0.7 up master br0 type vlan id 7
+for n in 1 2; do
+  ip netns add guest-$n && ip link add tap$n up master br0 type veth peer name eth0 netns guest-$n
+  ip -n guest-$n address add 192.0.2.$n/24 dev eth0 && ip -n guest-$n link set eth0 up
+done
+iptables -P FORWARD DROP`;
+
 /** What kube-proxy sets by itself. The fingerprint leaves these out, since they come with a module. */
 const CONNTRACK =
   'modprobe nf_conntrack; cd /proc/sys/net/netfilter; cat nf_conntrack_max nf_conntrack_tcp_timeout_established nf_conntrack_tcp_timeout_close_wait';
@@ -96,5 +106,27 @@ describe('a cluster with a node that is a virtual machine', () => {
     await lab.ok('reset', '--confirm', lab.name);
     expect(await lab.on('w-1', CONNTRACK)).toBe(conntrack);
     expect(difference(found, await lab.on('w-1', FINGERPRINT))).toEqual([]);
+  });
+
+  test('is refused while a hardening guide keeps a module out, or its guests would be cut off', async () => {
+    await lab.on('w-1', `${GUESTS}\necho 'install overlay /bin/false' >/etc/modprobe.d/cis.conf`);
+    const { exitCode, stderr } = await lab.slipway('apply', '--yes');
+    expect(exitCode).toBe(5);
+    expect(stderr).toContain('/etc/modprobe.d/cis.conf keeps the kernel module overlay from being loaded');
+    expect(stderr).toContain('the guests on br0 would be cut off');
+    await lab.on('w-1', 'rm /etc/modprobe.d/cis.conf');
+  });
+
+  test('has them on the network as a node with the rule that is advised, and without it when it is given back', async () => {
+    const rule = 'FORWARD -i br0 -o br0 -j ACCEPT';
+    const guestsTalk = (): Promise<string> =>
+      lab.on('w-1', 'ip netns exec guest-1 ping -c1 -W5 192.0.2.2 >/dev/null && echo yes || echo no');
+    await lab.on('w-1', `iptables -I ${rule}`);
+    await lab.ok('apply', '--yes', '--skip-check', 'firewall');
+    expect(await guestsTalk()).toBe('yes');
+    await lab.on('w-1', `iptables -D ${rule}`);
+    expect(await guestsTalk()).toBe('no');
+    await lab.ok('reset', '--confirm', lab.name);
+    expect(await guestsTalk()).toBe('yes');
   });
 });

@@ -67,6 +67,7 @@ export function preflightContext(known: Known, network?: Measured): PreflightCon
     unadmitted: known.unadmitted ?? [],
     // Who has an observer joins hosts, and tells all others.
     isTold: (host) => known.observer !== undefined || (known.limit?.includes(host) ?? true),
+    sysctlsOn: (host) => known.states?.[host]?.sysctls ?? {},
     dnsCachePods: (host) => (known.keepsSpecifications ? [] : dnsCachePods(known.states?.[host])),
     network,
   };

@@ -2,6 +2,7 @@ import { containerdPlace } from '../../components/containerd.ts';
 import { DATA } from '../../components/etcd.ts';
 import { OPT } from '../../engine/state.ts';
 import type { Facts } from '../../facts/facts.ts';
+import { atLeast } from '../../facts/os/os.ts';
 import type { Host } from '../../config/cluster.ts';
 import { finding, isOurs, list, perHost, size, type PreflightCheck, type PreflightFinding } from './preflight.ts';
 
@@ -42,6 +43,7 @@ export const diskSpace: PreflightCheck = {
         ...usable(
           host.name,
           wanted.map(({ path }) => disk(path)),
+          facts,
         ),
         ...room({ host: host.name, wanted, disk, ours: isOurs(facts) }),
         ...pressure(host.name, disk),
@@ -49,12 +51,22 @@ export const diskSpace: PreflightCheck = {
     }),
 };
 
-function usable(host: string, disks: readonly (Disk | undefined)[]): PreflightFinding[] {
+/**
+ * Whether overlayfs can write its layers to a file system of this type.
+ *
+ * @see https://docs.kernel.org/filesystems/overlayfs.html ("Upper and Lower"), and the release notes of OpenZFS 2.2
+ */
+function carriesContainers(type: string | undefined, { kernelFeatures: { zfs } }: Facts): boolean {
+  if (type === 'zfs') return zfs === undefined || atLeast(zfs, '2.2');
+  return !['overlay', 'aufs', 'nfs', 'nfs4', 'cifs'].includes(type ?? '');
+}
+
+function usable(host: string, disks: readonly (Disk | undefined)[], facts: Facts): PreflightFinding[] {
   const present = disks.filter((disk) => disk !== undefined);
   const readOnly = present.filter((disk) => disk.readOnly).map(({ path }) => path);
   // Besides ours: scripts of packages, containers, and what pods have in their volumes.
   const barren = present.filter(({ noexec, path }) => noexec && path !== DATA).map(({ path }) => path);
-  const overlay = present.find(({ path, type }) => path.endsWith('containerd') && (type === 'overlay' || type === 'aufs'));
+  const overlay = present.find(({ path, type }) => path.endsWith('containerd') && !carriesContainers(type, facts));
   return [
     ...(readOnly.length === 0
       ? []
@@ -75,9 +87,10 @@ function usable(host: string, disks: readonly (Disk | undefined)[]): PreflightFi
     ...(overlay === undefined
       ? []
       : [
-          finding('error', host, {
+          // Where a host serves like this already, it has another snapshotter.
+          finding(isOurs(facts) ? 'warning' : 'error', host, {
             what: `${overlay.path} lies on ${overlay.type!}, on which containers cannot be stacked`,
-            hint: 'Mount a file system of another type there, such as ext4 or xfs.',
+            hint: `Mount a file system of another type there, such as ext4 or xfs${overlay.type === 'zfs' ? ' on a zvol; ZFS itself will do from 2.2 on' : ''}.`,
           }),
         ]),
   ];

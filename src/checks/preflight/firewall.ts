@@ -25,6 +25,7 @@ export const firewall: PreflightCheck = {
       const accept = context.cluster.network.forwarding === 'accept';
       return [
         ...beyondUs(context, host, facts),
+        guestsCutOff(context, host, facts),
         active.length > 0
           ? finding('warning', name, {
               what: `${list(active)} ${active.length === 1 ? 'is' : 'are'} active`,
@@ -49,6 +50,12 @@ export const firewall: PreflightCheck = {
           ? finding('warning', name, {
               what: 'nftables.service is enabled: every reload of it flushes all rules, those of kube-proxy and flannel too',
               hint: 'The plan has them put back after each start and reload of it. Better still, let /etc/nftables.conf flush only tables of its own.',
+            })
+          : undefined,
+        found.saved !== undefined
+          ? finding('warning', name, {
+              what: `${found.saved} has rules of a cluster: one that cannot be loaded at the next boot leaves the host without its own, too`,
+              hint: `Take them out, now and whenever you save the rules: sed -i -E '/(KUBE|FLANNEL|CNI|SLIPWAY)-/d' ${found.saved}`,
             })
           : undefined,
         network !== undefined
@@ -79,6 +86,22 @@ function beyondUs({ cluster: { network } }: PreflightContext, host: Host, facts:
         })
       : undefined,
   ].filter((one) => one !== undefined);
+}
+
+/** Nodes need br_netfilter, with which the rules of FORWARD see what all bridges pass on. */
+function guestsCutOff({ cluster: { network } }: PreflightContext, host: Host, facts: Facts): PreflightFinding | undefined {
+  const bridges = facts.kernelFeatures.unfilteredBridges ?? [];
+  const drops =
+    (facts.iptables.forwardPolicy === 'DROP' && network.forwarding !== 'accept') ||
+    (facts.firewall.dropChains ?? []).some(({ family, table, hook }) => hook === 'forward' && !(family === 'ip' && table === 'filter'));
+  if (bridges.length === 0 || !drops || !isNode(host)) return undefined;
+  const rule = facts.firewall.ufw
+    ? `ufw route allow in on ${bridges[0]!} out on ${bridges[0]!}`
+    : `iptables -I FORWARD -i ${bridges[0]!} -o ${bridges[0]!} -j ACCEPT, the same for IPv6 or in nftables, and at every boot`;
+  return finding(isOurs(facts) ? 'warning' : 'error', host.name, {
+    what: `the guests on ${list(bridges)} would be cut off: a node shows its firewall what bridges pass on, and that drops what is forwarded`,
+    hint: `Let them pass (${rule}), and say --skip-check firewall.`,
+  });
 }
 
 /** Who is let in to what, as the forwarding component has it. */

@@ -1,7 +1,9 @@
+import { sysctls } from '../../components/node.ts';
+import { suffices } from '../../engine/actions/sysctl.ts';
 import { atLeast } from '../../facts/os/os.ts';
 import type { Cluster } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
-import { finding, list, perNode, type PreflightCheck } from './preflight.ts';
+import { finding, isOurs, list, perNode, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
 /** The packages of Ubuntu and of the RHEL family, for the kernel that runs. */
 const EXTRA_MODULES = 'linux-modules-extra-$(uname -r) or kernel-modules-extra-$(uname -r)';
@@ -10,6 +12,8 @@ interface Need {
   missing(facts: Facts): boolean;
   /** Undefined: always needed. */
   when?(cluster: Cluster): boolean;
+  /** The module that has it, where it is not built in. */
+  module?: string;
   what: string;
   hint: string;
 }
@@ -20,23 +24,27 @@ const load = (module: string): string =>
 const needs: readonly Need[] = [
   {
     missing: ({ kernelFeatures }) => !kernelFeatures.overlay,
+    module: 'overlay',
     what: 'the kernel has no overlay file system, on which containers stand',
     hint: load('overlay'),
   },
   {
     missing: ({ kernelFeatures }) => !kernelFeatures.bridgeNetfilter,
+    module: 'br_netfilter',
     what: 'the kernel has no br_netfilter, without which Services fail between pods of one node',
     hint: load('br_netfilter'),
   },
   {
     when: ({ network }) => network.flannel.backend === 'vxlan',
     missing: ({ kernelFeatures }) => !kernelFeatures.vxlan,
+    module: 'vxlan',
     what: 'the kernel cannot make VXLAN interfaces (network.flannel.backend: vxlan)',
     hint: `${load('vxlan')} Or choose backend: host-gw when all hosts are in one network.`,
   },
   {
     when: ({ network }) => network.flannel.backend === 'wireguard',
     missing: ({ kernelFeatures }) => !kernelFeatures.wireguard,
+    module: 'wireguard',
     what: 'the kernel cannot make WireGuard interfaces (network.flannel.backend: wireguard)',
     hint: `${load('wireguard')} Or choose backend: vxlan.`,
   },
@@ -56,6 +64,7 @@ const needs: readonly Need[] = [
   {
     when: ({ network }) => network.proxy.mode === 'ipvs',
     missing: ({ kernelFeatures }) => !kernelFeatures.ipvs,
+    module: 'ip_vs',
     what: 'the kernel has no IPVS (network.proxy.mode: ipvs)',
     hint: `${load('ip_vs')} Or choose mode: iptables.`,
   },
@@ -66,6 +75,42 @@ const needs: readonly Need[] = [
     hint: 'Choose mode: iptables, or upgrade the kernel.',
   },
 ];
+
+/** One that is loaded serves until the next boot: that must not keep a cluster from being mended. */
+function barred(host: string, facts: Facts, wanted: string | undefined): PreflightFinding | undefined {
+  const { barred: all = [], unloaded = [] } = facts.kernelFeatures;
+  const found = all.find(({ module }) => module === wanted);
+  if (found === undefined) return undefined;
+  const { module, file } = found;
+  return finding(isOurs(facts) && !unloaded.includes(module) ? 'warning' : 'error', host, {
+    what: `${file} keeps the kernel module ${module} from being loaded, which a node needs at every boot`,
+    hint: `Take its lines about ${module} out of that file; Slipway does not undo a host's hardening.`,
+  });
+}
+
+/** The kubelet ends without these kernel parameters (protectKernelDefaults), and without the kernel's log, where it looks for processes that were killed for memory. */
+function confined(context: PreflightContext, host: string, facts: Facts): (PreflightFinding | undefined)[] {
+  const { lacks = [] } = facts.kernelFeatures;
+  const found = context.sysctlsOn(host);
+  const wrong = Object.entries(sysctls).filter(
+    ([key, value]) => !key.startsWith('net.') && key in found && !suffices(key, found[key], value),
+  );
+  const severity = isOurs(facts) ? 'warning' : 'error';
+  return [
+    lacks.includes('sysctls') && wrong.length > 0
+      ? finding(severity, host, {
+          what: 'it is a container that cannot set the kernel parameters that a node needs',
+          hint: `On the machine that carries it, run sysctl -w ${wrong.map(([key, value]) => `${key}=${value}`).join(' ')}, and write them to /etc/sysctl.d/ there.`,
+        })
+      : undefined,
+    lacks.includes('kmsg')
+      ? finding(severity, host, {
+          what: 'it is a container that cannot read /dev/kmsg, so the kubelet cannot start',
+          hint: 'Give it that device of the machine that carries it, or a link of that name to /dev/console at every boot.',
+        })
+      : undefined,
+  ];
+}
 
 const controllers = ['cpu', 'cpuset', 'memory', 'pids'];
 
@@ -78,8 +123,11 @@ export const kernel: PreflightCheck = {
       const off = controllers.filter((controller) => cgroupControllers !== undefined && !cgroupControllers.includes(controller));
       return [
         ...needs
-          .filter((need) => (need.when?.(context.cluster) ?? true) && need.missing(facts))
-          .map(({ what, hint }) => finding('error', name, { what, hint })),
+          .filter((need) => need.when?.(context.cluster) ?? true)
+          .map(({ missing, module, what, hint }) =>
+            missing(facts) ? finding('error', name, { what, hint }) : barred(name, facts, module),
+          ),
+        ...confined(context, name, facts),
         off.length > 0
           ? finding('error', name, {
               what: `the cgroup ${off.length === 1 ? 'controller' : 'controllers'} ${list(off)} ${off.length === 1 ? 'is' : 'are'} off, so the kubelet cannot start`,

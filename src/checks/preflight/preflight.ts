@@ -31,6 +31,8 @@ export interface PreflightContext {
   unadmitted: readonly { host: string; network: string }[];
   /** Whether the run tells this host's firewall of newcomers. */
   isTold(host: string): boolean;
+  /** Of the kernel parameters that nodes need, those that the host was read to have. */
+  sysctlsOn(host: string): Readonly<Record<string, string>>;
   /** The pods that run on this host and ask its DNS cache; none for a run that leaves the cache where it is. */
   dnsCachePods(host: string): readonly string[];
   /** What was tried between hosts; undefined where nothing was. */

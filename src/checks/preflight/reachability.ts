@@ -24,6 +24,9 @@ export const reachability: PreflightCheck = {
         closed.filter((passage) => isUnadmitted(passage) && isOurs(hosts[passage.to]!) && !isTold(passage.to)).map(({ to }) => to),
       ),
     ];
+    const untried = [...new Set(closed.filter((passage) => passage.why !== FORBIDDEN && isUnadmitted(passage)).map(({ to }) => to))].filter(
+      (host) => !isOurs(hosts[host]!),
+    );
     // The reason differs between hosts that are not reached and hosts that refuse; it is no part of what is told together.
     const bundles = [...groupBy(blocked, ({ why }) => why ?? '')].flatMap(([why, alike]) =>
       fold(alike.map(({ from, to, protocol, port, by }) => ({ from, to, what: `${protocol} port ${port} (${by})` }))).map((bundle) => ({
@@ -43,6 +46,12 @@ export const reachability: PreflightCheck = {
               hint: 'Add them with slipway join, or run slipway apply without --limit.',
             }),
           ]),
+      ...untried.map((host) =>
+        finding('warning', host, {
+          what: 'behind its firewall it does not show whether another one, such as a security group, lets the other hosts pass',
+          hint: 'What filters between hosts must let the same pass that the plan has its own firewall let in.',
+        }),
+      ),
       ...Object.entries(network.silent).map(([host, reason]) =>
         finding('warning', host, {
           what: `whether other hosts reach it, and it them, could not be tried: ${reason}`,

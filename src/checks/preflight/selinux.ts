@@ -6,10 +6,10 @@ export const selinux: PreflightCheck = {
   title: 'SELinux',
   run: (context) =>
     perHost(context, ({ name }, facts) =>
-      facts.selinux === 'enforcing'
+      facts.selinux === 'enforcing' || facts.boot?.selinux
         ? [
             finding(isOurs(facts) ? 'warning' : 'error', name, {
-              what: 'SELinux is enforcing, and its policy keeps HAProxy from the ports of the API',
+              what: `SELinux is enforcing${facts.selinux === 'enforcing' ? '' : ' from the next boot on'}, and its policy keeps HAProxy from the ports of the API`,
               hint: 'Make it permissive (setenforce 0, and SELINUX=permissive in /etc/selinux/config). With a policy of your own: --skip-check selinux; ausearch -m avc -ts recent shows what it denies.',
             }),
           ]

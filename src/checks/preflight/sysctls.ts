@@ -1,10 +1,11 @@
 import { SYSCTL_FILE, sysctls as needed } from '../../components/node.ts';
+import { suffices } from '../../engine/actions/sysctl.ts';
 import { finding, perNode, type PreflightCheck } from './preflight.ts';
 
 const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
 
-/** The kernel has another name for the first. */
-const wanted: Readonly<Record<string, string>> = { ...needed, 'net.ipv4.conf.all.forwarding': needed['net.ipv4.ip_forward']! };
+/** What tuned and `sysctl --system` read behind all others: sysctl(8). */
+const LAST = '/etc/sysctl.conf';
 
 /** Of all files the last one counts, by name and wherever it lies: sysctl.d(5). */
 export const sysctls: PreflightCheck = {
@@ -13,11 +14,14 @@ export const sysctls: PreflightCheck = {
   run: (context) =>
     perNode(context, ({ name }, { boot }) =>
       (boot?.sysctls ?? []).flatMap(({ place, key, value }) => {
-        const should = wanted[key];
-        if (should === undefined || should === value || nameOf(place).replace(/:\d+$/, '') <= nameOf(SYSCTL_FILE)) return [];
+        // The kernel has two names for it.
+        const should = needed[key === 'net.ipv4.conf.all.forwarding' ? 'net.ipv4.ip_forward' : key];
+        const file = place.replace(/:\d+$/, '');
+        if (should === undefined || suffices(key, value, should) || (file !== LAST && nameOf(file) <= nameOf(SYSCTL_FILE))) return [];
+        const when = file === LAST ? 'whenever tuned starts or somebody runs sysctl --system' : 'at the next boot';
         return [
           finding('warning', name, {
-            what: `${place} sets ${key} to ${value} at the next boot, after ${nameOf(SYSCTL_FILE)}`,
+            what: `${place} sets ${key} to ${value} ${when}, after ${nameOf(SYSCTL_FILE)}`,
             hint: `Nodes need ${should}: change or remove that line.`,
           }),
         ];

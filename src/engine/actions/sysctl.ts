@@ -5,7 +5,7 @@ import type { Kind } from './action.ts';
 /** Sets the running kernel's values and remembers the ones before; the file that sets them at boot is a file step. */
 export const sysctl: Kind<SysctlAction> = {
   reason({ settings }, state) {
-    const wrong = Object.entries(settings).filter(([key, value]) => state.sysctls[key] !== value);
+    const wrong = Object.entries(settings).filter(([key, value]) => !suffices(key, state.sysctls[key], value));
     return wrong.length === 0
       ? undefined
       : wrong.map(([key, value]) => `${key} is ${state.sysctls[key] ?? 'not there'}, should be ${value}`).join('; ');
@@ -15,13 +15,20 @@ export const sysctl: Kind<SysctlAction> = {
       .map(([key, value]) => {
         const path = sysctlPath(key);
         return (
-          sh`[ -e ${path} ] || { echo ${`the kernel has no ${key}`}; exit 1; }; s_v=$(tr '\t' ' ' <${path}); [ "$s_v" = ${value} ] || { note sysctls ${key}="$s_v"; ` +
+          sh`[ -e ${path} ] || { echo ${`the kernel has no ${key}`}; exit 1; }; s_v=$(tr '\t' ' ' <${path}); [ "$s_v" ${isLimit(key) ? '-ge' : '='} ${value} ] || { note sysctls ${key}="$s_v"; ` +
           noteAlong(key) +
           sh`printf '%s\\n' ${value} >${quote(path)}; }`
         );
       })
       .join('\n'),
 };
+
+/** What the host has more of, it keeps. */
+const isLimit = (key: string): boolean => key.startsWith('fs.inotify.');
+
+/** Whether a kernel parameter can stay as it was found. */
+export const suffices = (key: string, found: string | undefined, wanted: string): boolean =>
+  isLimit(key) ? Number(found) >= Number(wanted) : found === wanted;
 
 export const sysctlPath = (key: string): string => `/proc/sys/${key.replaceAll('.', '/')}`;
 

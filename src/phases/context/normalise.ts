@@ -121,6 +121,9 @@ function privateAddressOf({ address }: Host, facts: Facts | undefined): string |
   // Somebody who names this very machine 127.0.0.1 means the machine, not an address for the others.
   if (isIPv4(address) && !address.startsWith('127.')) return address;
   if (facts === undefined) return undefined;
+  // The default route may change, as between two interfaces with leases, or with a VPN: the host stays where it is for as long as it has that address.
+  const installed = facts.cluster?.address;
+  if (installed !== undefined && canBeANodes(installed) && interfaceWith(facts, installed)) return installed;
   const way = facts.routes.find(({ destination }) => destination === 'default');
   if (way?.source !== undefined && canBeANodes(way.source)) return way.source;
   const usable = ({ addresses }: Facts['interfaces'][number]): string | undefined =>

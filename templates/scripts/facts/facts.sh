@@ -10,7 +10,7 @@ f_fixed='/opt/slipway /var/lib/slipway /var/lib/etcd /var/lib/kubelet /var/lib/c
 # One-line files that are facts themselves.
 f_files='/proc/sys/kernel/hostname /proc/1/comm /proc/1/stat /proc/uptime /etc/machine-id /sys/class/dmi/id/product_uuid
 /proc/sys/kernel/random/boot_id /run/systemd/container /sys/fs/selinux/enforce /proc/sys/fs/inotify/max_user_instances
-/sys/fs/cgroup/cgroup.controllers'
+/sys/fs/cgroup/cgroup.controllers /sys/module/zfs/version'
 f_any='vxlan|overlay|br_netfilter|wireguard|ip_vs|nf_tables'
 f_commands='apt-get dnf yum zypper tar gzip zstd base64 sha256sum flock head find sed grep awk mount umount nsenter unshare
 modprobe sysctl systemctl journalctl useradd getent runuser setsid ip ss iptables ip6tables iptables-save
@@ -70,12 +70,13 @@ f_section swaps
 f_show /proc/swaps
 f_section boot
 # Ours is among them: who comes behind it is told by the reader.
-grep -sHnE '^[[:space:]]*-?[a-z]+[./]' /etc/sysctl.d/zz*.conf /run/sysctl.d/zz*.conf /usr/local/lib/sysctl.d/zz*.conf /usr/lib/sysctl.d/zz*.conf
+grep -sHnE '^[[:space:]]*-?[a-z]+[./]' /etc/sysctl.d/zz*.conf /run/sysctl.d/zz*.conf /usr/local/lib/sysctl.d/zz*.conf /usr/lib/sysctl.d/zz*.conf /etc/sysctl.conf
 # These call swapon themselves.
 for f_u in zramswap zram-config armbian-zram-config dphys-swapfile; do
   for f_p in /etc/systemd/system/*.wants/$f_u.service; do [ -e "$f_p" ] && f_say swap $f_u.service; done
 done
 [ -e /run/cloud-init/status.json ] && [ ! -e /run/cloud-init/result.json ] && echo cloud-init
+[ -e /sys/fs/selinux/enforce ] && grep -qiE '^SELINUX="?enforcing' /etc/selinux/config && ! grep -qw enforcing=0 /proc/cmdline && echo selinux
 f_section cgroups
 [ -e /sys/fs/cgroup/cgroup.controllers ] || f_show /proc/cgroups
 
@@ -133,6 +134,10 @@ f_link() { if f_believe "$1"; then f_say "$1" yes; else f_try="$f_try ip link ad
 IFS='|'
 for f_v in $f_any; do f_believe "$f_v" && f_say unloaded "$f_v"; done
 unset IFS
+# As hardening guides have it done. What is on the blacklist is loaded by its name, and at no boot.
+[ -z "$f_later" ] || grep -HE "^(blacklist +($f_any) *\$|install +($f_any) +[/a-z]*/(true|false))" /etc/modprobe.d/*.conf | while IFS=': ' read -r f_p f_v f_l f_rest; do
+  case $f_later in *"/$f_l.ko"*) f_say "barred $f_l" "$f_p" ;; esac
+done
 f_link vxlan 'type vxlan id 4093 dstport 0'
 f_link wireguard 'type wireguard'
 if f_believe nf_tables || f_module nf_tables; then f_say nftables yes
@@ -146,6 +151,16 @@ if f_believe overlay || grep -qw overlay /proc/filesystems; then f_say overlay y
 elif unshare -m sh -c 'mount -t tmpfs t /mnt && cd /mnt && mkdir l u w m && mount -t overlay o -o lowerdir=l,upperdir=u,workdir=w m'; then f_say overlay yes
 fi
 if [ -e /proc/sys/net/bridge/bridge-nf-call-iptables ] || f_believe br_netfilter; then f_say bridge yes; fi
+# Bridges that put guests on a network of the host's, by a card or what is made of cards, and whose packets no rule sees so far.
+f_v=
+read -r f_v </proc/sys/net/bridge/bridge-nf-call-iptables
+[ "$f_v" = 1 ] || for f_p in /sys/class/net/*/brif; do
+  set -- "$f_p"/*
+  [ $# -gt 1 ] && for f_e; do
+    set -- "/sys/class/net/${f_e##*/}"/lower_*
+    [ -e "$1" ] || [ -e "/sys/class/net/${f_e##*/}/device" ] && { f_e=${f_p%/brif}; f_say unfiltered "${f_e##*/}"; break; }
+  done
+done
 [ -c /dev/net/tun ] && f_say tun yes
 if [ -e /proc/net/ip_vs ] || f_believe ip_vs; then f_say ipvs yes; fi
 f_c=/proc/sys/net/netfilter/nf_conntrack_max
@@ -153,6 +168,10 @@ if [ -e $f_c ]; then
   f_v=$(cat $f_c)
   [ -w $f_c ] && [ -n "$f_v" ] && ( echo "$f_v" >$f_c ) && f_say conntrack yes
 elif [ ! -e /run/systemd/container ]; then f_say conntrack yes
+fi
+if [ -e /run/systemd/container ]; then
+  [ -w /proc/sys/kernel/panic ] || f_say lacks sysctls
+  ( : </dev/kmsg ) || f_say lacks kmsg
 fi
 ( echo -999 >/proc/self/oom_score_adj ) && f_say oom yes
 
@@ -183,6 +202,7 @@ if grep -qx filter /proc/net/ip_tables_names; then
   printf '%s\n' "$f_v"
   case "$f_l $f_v" in *-legacy*DROP* | *-legacy*REJECT*) echo legacy drops ;; esac
 fi
+for f_p in /etc/iptables/rules.v4 /etc/sysconfig/iptables; do [ -e $f_p ] && grep -qE '^-A (KUBE|FLANNEL|CNI|SLIPWAY)-' $f_p && f_say saved $f_p; done
 f_section admitted
 f_show /etc/slipway/forwarding/ports
 
@@ -206,7 +226,8 @@ for f_p in /etc/resolv.conf /run/systemd/resolve/resolv.conf; do [ -r $f_p ] && 
 f_section commands
 for f_p in $f_commands; do f_has $f_p && echo $f_p; done
 f_section cluster
-grep -hoE '"(cluster|host)" *: *"[^"]*"|"(slipway-)?containerd.service"' /var/lib/slipway/state.json
+grep -hoE '"(cluster|host)" *: *"[^"]*"|"(slipway-)?containerd.service"|--(node-ip=|initial-advertise-peer-urls=https://)[0-9.]+' \
+  /var/lib/slipway/state.json /etc/systemd/system/kubelet.service /etc/systemd/system/etcd.service
 f_v=
 read -r f_v </var/lib/slipway/cluster-id
 [ -z "$f_v" ] || f_say id "$f_v"

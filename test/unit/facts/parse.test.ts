@@ -103,6 +103,9 @@ describe('a fresh Debian 12 host of the lab', () => {
       conntrackWritable: false,
       oomScoreAdjNegative: false,
       inotifyInstances: 8192,
+      lacks: [],
+      barred: [],
+      unfilteredBridges: [],
     });
     expect(facts.iptables).toEqual({ present: true, mode: 'nft', version: '1.8.9', forwardPolicy: 'ACCEPT' });
     expect(facts.firewall).toEqual({ firewalld: false, ufw: false, docker: false, nftablesService: false, dropChains: [] });
@@ -398,7 +401,15 @@ test('what will be set at the next boot has its file and line', () => {
     sysctls: [{ place: '/etc/sysctl.d/zz-a.conf:2', key: 'net.ipv4.ip_forward', value: '0' }],
     swapServices: ['zramswap.service'],
     cloudInit: false,
+    selinux: false,
   });
+});
+
+test('the address in units counts on a host of ours alone', () => {
+  for (const flag of ['--node-ip=10.0.0.5', '--initial-advertise-peer-urls=https://10.0.0.5']) {
+    expect(parse({ cluster: `"cluster": "prod"\n${flag}` }).cluster).toEqual({ name: 'prod', address: '10.0.0.5' });
+    expect(parse({ cluster: flag }).cluster).toBeUndefined();
+  }
 });
 
 test('a host that says `constructor` has said a word', () => {

@@ -147,6 +147,41 @@ const situations: Readonly<Record<string, Situation>> = {
   },
   'cloud-init at work': { facts: { 'w-1': change({ boot: { sysctls: [], swapServices: [], cloudInit: true } }) } },
   'containers on an overlay': { facts: { 'w-1': disk('/var/lib/containerd', { type: 'overlay' }) } },
+  'containers on a ZFS that is too old': {
+    facts: { 'w-1': both(disk('/var/lib/containerd', { type: 'zfs' }), kernelFeatures({ zfs: '2.1.5-1' })) },
+  },
+  'a module that a hardening guide keeps out': {
+    facts: { 'w-1': kernelFeatures({ barred: [{ module: 'overlay', file: '/etc/modprobe.d/cis.conf' }], unloaded: ['overlay'] }) },
+  },
+  'guests on a bridge, where forwarding is dropped': {
+    facts: {
+      'w-1': (facts) =>
+        kernelFeatures({ unfilteredBridges: ['br0'] })({ ...facts, iptables: { ...facts.iptables, forwardPolicy: 'DROP' } }),
+    },
+  },
+  'SELinux that is permissive until the next boot': {
+    facts: { 'w-1': change({ selinux: 'permissive', boot: { sysctls: [], swapServices: [], selinux: true } }) },
+  },
+  'another value of a kernel parameter in sysctl.conf': {
+    facts: { 'w-1': change({ boot: { sysctls: [{ place: '/etc/sysctl.conf:7', key: 'kernel.panic', value: '5' }], swapServices: [] } }) },
+  },
+  'a container that is kept from the kernel': {
+    facts: { 'w-1': kernelFeatures({ lacks: ['sysctls', 'kmsg'] }) },
+    sysctls: { 'kernel.panic': '0', 'vm.overcommit_memory': '1', 'fs.inotify.max_user_watches': '1048576', 'net.ipv4.ip_forward': '0' },
+  },
+  'rules of the cluster that were saved': {
+    facts: { 'w-1': (facts) => ({ ...facts, firewall: { ...facts.firewall, saved: '/etc/iptables/rules.v4' } }) },
+  },
+  'a firewall that hides what else is in the way': {
+    facts: { 'cp-1': (facts) => ({ ...facts, firewall: { ...facts.firewall, ufw: true } }) },
+    network: {
+      passages: [
+        { from: 'w-1', to: 'cp-1', protocol: 'tcp', port: 6443, by: 'kube-apiserver', state: 'blocked', why: 'Connection timed out' },
+      ],
+      sizes: [],
+      silent: {},
+    },
+  },
   swap: { facts: { 'w-1': change({ swap: [{ device: '/dev/sda2', size: 2 * GiB }] }) } },
   'swap in memory': { facts: { 'w-1': change({ swap: [{ device: '/dev/zram0', size: GiB / 2 }] }) } },
   'swap that comes back': { facts: { 'w-1': change({ boot: { sysctls: [], swapServices: ['zramswap.service'] } }) } },
@@ -386,6 +421,14 @@ describe('preflight', () => {
     const file = join(packageRoot(), 'test/fixtures/preflight/findings.txt');
     if (process.env['UPDATE_FIXTURES'] === '1') writeFileSync(file, text);
     expect(text).toBe(readFileSync(file, 'utf8'));
+  });
+
+  test('lets a host of the cluster be mended while cloud-init waits for its services', () => {
+    const waiting = change({
+      boot: { sysctls: [], swapServices: [], cloudInit: true },
+      leftovers: [{ of: 'slipway', path: '/var/lib/slipway/owned' }],
+    });
+    expect(findings({ facts: { 'w-1': waiting } })).toEqual([]);
   });
 
   test('finds something in every situation', () => {

@@ -99,17 +99,28 @@ export interface Situation {
   limit?: readonly Name[];
   /** What the probes of a host have printed. */
   probes?: Partial<Record<Name, HostState['probes']>>;
+  /** The kernel parameters of `w-1`. */
+  sysctls?: HostState['sysctls'];
   keepsSpecifications?: boolean;
 }
 
 /** Every finding as one line: severity, check, hosts, what, and the way out behind `->`. */
-export function findings({ cluster = clusterOf(), facts = {}, without = [], network, probes = {}, ...run }: Situation = {}): string[] {
+export function findings({
+  cluster = clusterOf(),
+  facts = {},
+  without = [],
+  network,
+  probes = {},
+  sysctls,
+  ...run
+}: Situation = {}): string[] {
   const gathered = Object.fromEntries(
     (Object.keys(hosts) as Name[])
       .filter((name) => !without.includes(name))
       .map((name) => [name, (facts[name] ?? ((same) => same))(healthy(name, hosts[name]))]),
   );
   const states = Object.fromEntries(Object.entries(probes).map(([name, printed]) => [name, { ...emptyState, probes: printed }]));
+  if (sysctls) states['w-1'] = { ...emptyState, sysctls };
   const settled = normalise(cluster, gathered);
   return preflight(preflightContext({ ...settled, ...run, states, versions: componentVersions(cluster.kubernetes.version) }, network)).map(
     ({ severity, check, hosts: names, what, hint }) => `${severity} ${check} [${names.join(' ')}] ${what} -> ${hint}`,

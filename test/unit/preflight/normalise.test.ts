@@ -74,6 +74,14 @@ describe('private addresses', () => {
     expect(privateAddress({ address: '127.0.0.1' }, { ...own, routes })).toBe('192.168.7.11');
   });
 
+  test('stay what such a host was installed with, whatever its default route is since, for as long as it has that address', () => {
+    const routes = [{ destination: 'default', via: '192.168.7.1', device: 'eth1', source: '192.168.7.11' }];
+    const installedAt = (address: string): Facts => ({ ...own, routes, cluster: { name: 'prod', address } });
+    expect(privateAddress({ address: 'cp.example' }, installedAt('10.0.0.11'))).toBe('10.0.0.11');
+    expect(privateAddress({ address: 'cp.example' }, installedAt('10.0.0.99'))).toBe('192.168.7.11');
+    expect(privateAddress({ address: 'cp.example' }, installedAt('127.0.0.1'))).toBe('192.168.7.11');
+  });
+
   test('are the first address of the default route’s interface when the route names no source', () => {
     expect(privateAddress({ address: 'cp.example' }, own)).toBe('10.0.0.11');
   });

@@ -19,11 +19,10 @@ for s_m in $(cat "$s_before/modules" 2>/dev/null); do
 done
 systemctl daemon-reload
 systemctl reset-failed 2>/dev/null || :
-# Daemons that had settings of ours go back to their own.
+# Daemons that had settings of ours go back to their own. Not networkd: ours were about links that are gone, and a reload may cost others their addresses.
 s_had() { grep -qsF "$1" "$VAR/owned"; }
 ! s_had /logind.conf.d/ || systemctl kill --signal=HUP systemd-logind.service 2>/dev/null || :
-! s_had /systemd/network/ || networkctl reload 2>/dev/null || :
-! s_had /NetworkManager/ || systemctl reload NetworkManager.service 2>/dev/null || :
+! s_had /NetworkManager/ || nmcli general reload conf 2>/dev/null || :
 if [ -f "$s_before/units" ]; then
   while read -r s_u s_enabled s_active; do
     [ "$s_enabled" != enabled ] || systemctl --quiet enable "$s_u" || :

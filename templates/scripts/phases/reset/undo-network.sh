@@ -10,7 +10,7 @@ done
 [ ! -x /etc/slipway/forwarding/apply ] || /etc/slipway/forwarding/apply --remove
 # Where pods were, the host knows: the cluster file may name another network by now. What the kernel made for an address goes with its link, or is the host's own.
 for s_n in $(sed -n -e 's/^FLANNEL_NETWORK=//p' -e 's/^pods=//p' /run/flannel/subnet.env /etc/slipway/forwarding/apply 2>/dev/null | sort -u); do
-  ip -4 route show root "$s_n" 2>/dev/null | grep -v ' proto kernel ' | while read -r s_r; do ip -4 route delete $s_r 2>/dev/null || :; done
+  ip -4 route show root "$s_n" 2>/dev/null | awk '/^blackhole / || !/ proto kernel /' | while read -r s_r; do ip -4 route delete $s_r 2>/dev/null || :; done
 done
 # Started again before it is given back, a host would else make pods in the subnet of a node that is gone.
 rm -f /run/flannel/subnet.env "$CNI_CONFIG" "$CNI_CONFIG.new"
