@@ -111,10 +111,12 @@ export function createRelay({ identity, isSlow: known }: Sharing, runner: (host:
   const { fail, isUseless } = failures();
   /** What was sent to whom: nobody is sent the same twice. */
   const sent = new Set<string>();
+  /** Hosts whose script has ended since they last asked: nobody is to wait for one of them. */
+  const gone = new Set<string>();
   let measuring: Measurement | undefined;
 
   const isFast = async (host: string): Promise<boolean> => {
-    while (isSlow === undefined) {
+    while (isSlow === undefined && !gone.has(host)) {
       measuring ??= measurement(host, (verdict) => {
         isSlow = verdict;
         measuring = undefined;
@@ -175,6 +177,7 @@ export function createRelay({ identity, isSlow: known }: Sharing, runner: (host:
       // The first of those who waited is sent it in his place.
       if (receiving.get(sha256) === other) over(sha256);
     }
+    if (gone.has(host)) return undefined;
     if (!receiving.has(sha256)) receiving.set(sha256, transferTo(host));
     if (!givers.has(host)) givers.set(host, open(host));
     await givers.get(host);
@@ -188,6 +191,7 @@ export function createRelay({ identity, isSlow: known }: Sharing, runner: (host:
 
   return {
     async supply(host, { sha256, path }, { stdin, onSent }) {
+      gone.delete(host);
       const beat = setInterval(() => stdin.write('wait\n'), HEARTBEAT_MS);
       const giver = await find(host, sha256).finally(() => clearInterval(beat));
       if (stdin.destroyed) return;
@@ -213,6 +217,7 @@ export function createRelay({ identity, isSlow: known }: Sharing, runner: (host:
       return sent.has(`${host} ${sha256}`) ? 0 : size;
     },
     ended(host, { hasFailed }) {
+      gone.add(host);
       for (const [sha256, other] of receiving) if (other.host === host) over(sha256);
       // Unless it failed, all that it wanted was less than what tells a fast link.
       if (measuring?.host === host) measuring.end(hasFailed ? undefined : false);

@@ -76,6 +76,14 @@ describe('of three hosts that want an archive over a slow link', () => {
     await jest.advanceTimersByTimeAsync(0);
     expect(areSent()).toEqual(['a', 'b']);
   });
+
+  test('nobody waits for one that was lost while it waited itself', async () => {
+    const { relay, areSent } = asking();
+    await jest.advanceTimersByTimeAsync(0);
+    for (const host of 'ba') relay.ended(host, { hasFailed: true });
+    await jest.advanceTimersByTimeAsync(0);
+    expect(areSent()).toContain('c');
+  });
 });
 
 test('where no host reaches another one, each tries a few givers, and each giver is tried by a few', async () => {
