@@ -148,11 +148,14 @@ export function artefactOf(context: Context, host: Host, name: string): Artefact
 /** The version in which a host has a binary or an image, or is to have it. */
 export const artefactVersion = (context: Context, host: Host, name: string): string => versionOf(name, versionsOn(context, host));
 
-export function lockedDigest(context: Context, host: Host, name: string): string | undefined {
-  const { version, arch } = artefactOf(context, host, name);
-  const locked = [...context.lock.artifacts, ...(context.packages ?? [])].find(
+/** What is known of an artefact's bytes before it is fetched. */
+export const lockedOf = (context: Context, { name, version, arch }: Artefact): LockedArtefact | undefined =>
+  [...context.lock.artifacts, ...(context.packages ?? [])].find(
     (entry) => entry.name === name && entry.version === version && entry.arch === arch,
   );
+
+export function lockedDigest(context: Context, host: Host, name: string): string | undefined {
+  const locked = lockedOf(context, artefactOf(context, host, name));
   return locked && contentDigest(locked.files);
 }
 

@@ -1,11 +1,10 @@
-import { lockedIn } from '../artifacts/lock-file.ts';
 import type { Artefact } from '../artifacts/types.ts';
 import { count } from '../base/words.ts';
 import type { Phase } from '../engine/phase.ts';
 import { digestOfWish } from '../engine/plan.ts';
 import { OPERATOR } from '../engine/step.ts';
 import { plannedHosts, type Context } from './context/context.ts';
-import { artefactNames, artefactOf, bundledPackages, delivery, isDelivered } from './deliver-artifacts.ts';
+import { artefactNames, artefactOf, bundledPackages, delivery, isDelivered, lockedOf } from './deliver-artifacts.ts';
 import { neededForTurn } from './rollout/node-gate.ts';
 import { isDrift } from './steps/drift.ts';
 import { fetchStep } from './steps/step-ids.ts';
@@ -23,7 +22,7 @@ export const fetchArtifacts: Phase<Context> = {
   plan(context) {
     const artefacts = artefactsToFetch(context);
     if (artefacts.length === 0) return [];
-    const isKnown = artefacts.every((artefact) => lockedIn(context.lock, artefact) !== undefined);
+    const isKnown = artefacts.every((artefact) => lockedOf(context, artefact) !== undefined);
     const parameters: FetchParameters = { artefacts, ...(isKnown ? {} : { from: digestOfWish(originOf(context)) }) };
     return [
       {

@@ -53,6 +53,8 @@ describe('a six-line cluster file on three fresh hosts', () => {
   let lab: TestLab;
   beforeAll(async () => {
     lab = await testLab('install');
+    // Hosts begin with the limit of this machine, and a higher one than ours would stay.
+    await lab.everywhere('sysctl -qw fs.inotify.max_user_watches=65536');
     // As the package unattended-upgrades has it.
     const rival = '/usr/lib/systemd/logind.conf.d/unattended-upgrades-logind-maxdelay.conf';
     await lab.on('w-1', `printf '[Login]\\nInhibitDelayMaxSec=30\\n' | install -D -m 0644 /dev/stdin ${rival}`);

@@ -2,7 +2,7 @@ import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { difference, FINGERPRINT } from '../helpers/fingerprint.ts';
-import { well } from '../helpers/installed-lab.ts';
+import { readyAgain } from '../helpers/installed-lab.ts';
 import { losePower, testLab, type TestLab } from '../helpers/lab.ts';
 import { gateStartedPods } from '../helpers/scenarios.ts';
 
@@ -84,7 +84,9 @@ describe('a cluster with a node that is a virtual machine', () => {
     await losePower(lab, 'w-1');
     expect(await lab.on('w-1', 'cat /proc/sys/kernel/random/boot_id')).not.toBe(boot);
     await lab.on('w-1', 'timeout 600 systemctl is-system-running --wait');
-    await well(lab);
+    // Emulated and just booted, it may take more than a minute for a pod.
+    await readyAgain(lab, 'w-1');
+    await lab.ok('verify', '--wait', '300');
     expect(await lab.on('w-1', 'swapon --show --noheadings')).toBe('');
     expect((await kernel()).split('\n')).toEqual([...expected, '/sys/fs/cgroup/kubepods.slice']);
     expect((await lab.slipway('plan', '--detailed-exitcode')).exitCode).toBe(0);

@@ -1,5 +1,6 @@
 import { containerdPlace } from '../../components/containerd.ts';
 import { DATA } from '../../components/etcd.ts';
+import { isControlPlane, isNode } from '../../components/topology.ts';
 import { OPT } from '../../engine/state.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { atLeast } from '../../facts/os/os.ts';
@@ -15,8 +16,8 @@ const needs: readonly { path: string; least: number; better: number; onlyFor?: (
   { path: '/opt', least: 1.5 * GiB, better: 3 * GiB },
   { path: '/var/lib', least: 0.5 * GiB, better: 2 * GiB },
   { path: DATA, least: 0.5 * GiB, better: 8 * GiB, onlyFor: ({ roles }) => roles.includes('etcd') },
-  { path: '/var/lib/containerd', least: 1 * GiB, better: 10 * GiB },
-  { path: '/var/lib/kubelet', least: 0.5 * GiB, better: 2 * GiB },
+  { path: '/var/lib/containerd', least: 1 * GiB, better: 10 * GiB, onlyFor: isNode },
+  { path: '/var/lib/kubelet', least: 0.5 * GiB, better: 2 * GiB, onlyFor: isNode },
 ];
 
 /** The kubelet's own eviction thresholds (imagefs.available<15%, nodefs.available<10%): below, it evicts pods and admits none. */
@@ -47,6 +48,7 @@ export const diskSpace: PreflightCheck = {
         ),
         ...room({ host: host.name, wanted, disk, ours: isOurs(facts) }),
         ...pressure(host.name, disk),
+        isControlPlane(host) ? auditRoom(host.name, disk('/var/log')) : undefined,
       ];
     }),
 };
@@ -123,6 +125,18 @@ function room({ host, wanted, disk, ours }: Question): PreflightFinding[] {
         hint: 'Free some space, enlarge the file system, or mount another one there.',
       }),
     ];
+  });
+}
+
+/** Bytes that the audit log and its ten former files come to, with some for others. */
+const AUDIT_LOGS = 1.5 * GiB;
+
+/** Hardening guides give logs a file system of their own. */
+function auditRoom(host: string, disk: Disk | undefined): PreflightFinding | undefined {
+  if (disk === undefined || disk.total === 0 || disk.total >= AUDIT_LOGS) return undefined;
+  return finding('warning', host, {
+    what: `${disk.path} has ${size(disk.total)} in all, which the audit logs of the API server may fill`,
+    hint: `Enlarge it to ${size(AUDIT_LOGS)}, or give kube-apiserver a smaller audit-log-maxsize or audit-log-maxbackup.`,
   });
 }
 

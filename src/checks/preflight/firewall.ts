@@ -1,4 +1,5 @@
 import { groupBy } from '../../base/group.ts';
+import { quote } from '../../base/quote.ts';
 import { admitted, hasFirewall } from '../../components/forwarding.ts';
 import { IPVS_LINK } from '../../components/kube-proxy.ts';
 import { isNode } from '../../components/topology.ts';
@@ -95,9 +96,10 @@ function guestsCutOff({ cluster: { network } }: PreflightContext, host: Host, fa
     (facts.iptables.forwardPolicy === 'DROP' && network.forwarding !== 'accept') ||
     (facts.firewall.dropChains ?? []).some(({ family, table, hook }) => hook === 'forward' && !(family === 'ip' && table === 'filter'));
   if (bridges.length === 0 || !drops || !isNode(host)) return undefined;
+  const bridge = quote(bridges[0]!);
   const rule = facts.firewall.ufw
-    ? `ufw route allow in on ${bridges[0]!} out on ${bridges[0]!}`
-    : `iptables -I FORWARD -i ${bridges[0]!} -o ${bridges[0]!} -j ACCEPT, the same for IPv6 or in nftables, and at every boot`;
+    ? `ufw route allow in on ${bridge} out on ${bridge}`
+    : `iptables -I FORWARD -i ${bridge} -o ${bridge} -j ACCEPT, the same for IPv6 or in nftables, and at every boot`;
   return finding(isOurs(facts) ? 'warning' : 'error', host.name, {
     what: `the guests on ${list(bridges)} would be cut off: a node shows its firewall what bridges pass on, and that drops what is forwarded`,
     hint: `Let them pass (${rule}), and say --skip-check firewall.`,

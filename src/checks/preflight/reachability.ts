@@ -24,9 +24,8 @@ export const reachability: PreflightCheck = {
         closed.filter((passage) => isUnadmitted(passage) && isOurs(hosts[passage.to]!) && !isTold(passage.to)).map(({ to }) => to),
       ),
     ];
-    const untried = [...new Set(closed.filter((passage) => passage.why !== FORBIDDEN && isUnadmitted(passage)).map(({ to }) => to))].filter(
-      (host) => !isOurs(hosts[host]!),
-    );
+    const excused = closed.filter((passage) => passage.why !== FORBIDDEN && isUnadmitted(passage));
+    const untried = [...new Set(excused.map(({ to }) => to))].filter((host) => !isOurs(hosts[host]!));
     // The reason differs between hosts that are not reached and hosts that refuse; it is no part of what is told together.
     const bundles = [...groupBy(blocked, ({ why }) => why ?? '')].flatMap(([why, alike]) =>
       fold(alike.map(({ from, to, protocol, port, by }) => ({ from, to, what: `${protocol} port ${port} (${by})` }))).map((bundle) => ({

@@ -4,6 +4,12 @@ import { finding, perNode, type PreflightCheck } from './preflight.ts';
 
 const nameOf = (path: string): string => path.slice(path.lastIndexOf('/') + 1);
 
+const fileOf = (place: string): string => place.replace(/:\d+$/, '');
+
+const lastOfEachFile = <Line extends { place: string; key: string }>(lines: readonly Line[]): Line[] => [
+  ...new Map(lines.map((line) => [`${fileOf(line.place)} ${line.key}`, line])).values(),
+];
+
 /** What tuned and `sysctl --system` read behind all others: sysctl(8). */
 const LAST = '/etc/sysctl.conf';
 
@@ -13,10 +19,10 @@ export const sysctls: PreflightCheck = {
   title: 'Kernel parameters stay as nodes need them after a reboot',
   run: (context) =>
     perNode(context, ({ name }, { boot }) =>
-      (boot?.sysctls ?? []).flatMap(({ place, key, value }) => {
+      lastOfEachFile(boot?.sysctls ?? []).flatMap(({ place, key, value }) => {
         // The kernel has two names for it.
         const should = needed[key === 'net.ipv4.conf.all.forwarding' ? 'net.ipv4.ip_forward' : key];
-        const file = place.replace(/:\d+$/, '');
+        const file = fileOf(place);
         if (should === undefined || suffices(key, value, should) || (file !== LAST && nameOf(file) <= nameOf(SYSCTL_FILE))) return [];
         const when = file === LAST ? 'whenever tuned starts or somebody runs sysctl --system' : 'at the next boot';
         return [

@@ -182,6 +182,7 @@ const situations: Readonly<Record<string, Situation>> = {
       silent: {},
     },
   },
+  'little room for logs': { facts: { 'cp-1': disk('/var/log', { free: 0.75 * GiB, total: GiB }) } },
   swap: { facts: { 'w-1': change({ swap: [{ device: '/dev/sda2', size: 2 * GiB }] }) } },
   'swap in memory': { facts: { 'w-1': change({ swap: [{ device: '/dev/zram0', size: GiB / 2 }] }) } },
   'swap that comes back': { facts: { 'w-1': change({ boot: { sysctls: [], swapServices: ['zramswap.service'] } }) } },
@@ -421,6 +422,11 @@ describe('preflight', () => {
     const file = join(packageRoot(), 'test/fixtures/preflight/findings.txt');
     if (process.env['UPDATE_FIXTURES'] === '1') writeFileSync(file, text);
     expect(text).toBe(readFileSync(file, 'utf8'));
+  });
+
+  test('goes by the last line of a file that sets a kernel parameter twice', () => {
+    const lines = ['0', '1'].map((value, i) => ({ place: `/etc/sysctl.conf:${i + 1}`, key: 'net.ipv4.ip_forward', value }));
+    expect(findings({ facts: { 'w-1': change({ boot: { sysctls: lines, swapServices: [] } }) } })).toEqual([]);
   });
 
   test('lets a host of the cluster be mended while cloud-init waits for its services', () => {
