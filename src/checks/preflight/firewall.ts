@@ -20,9 +20,6 @@ export const firewall: PreflightCheck = {
       const { name } = host;
       const network = context.unadmitted.find(({ host }) => host === name)?.network;
       const active = [...(found.firewalld ? ['firewalld'] : []), ...(found.ufw ? ['ufw'] : [])];
-      const drops = (found.dropChains ?? []).filter(
-        ({ family, table, hook }) => !(family === 'ip' && table === 'filter' && hook === 'forward'),
-      );
       const accept = context.cluster.network.forwarding === 'accept';
       return [
         ...beyondUs(context, host, facts),
@@ -41,7 +38,7 @@ export const firewall: PreflightCheck = {
                 : 'It stays: the plan accepts traffic from and to the pods in a chain of its own (network.forwarding: scoped).',
             })
           : undefined,
-        ...(active.length > 0 ? [] : drops).map(({ family, table, chain, hook }) =>
+        ...(active.length > 0 ? [] : otherDrops(facts)).map(({ family, table, chain, hook }) =>
           finding('warning', name, {
             what: `nftables drops ${hook === 'forward' ? 'forwarded' : 'incoming'} packets by default (chain ${family} ${table} ${chain})`,
             hint: `They stay: the plan has them let in ${opened(context, host)}, by rules that are marked "slipway", and reset removes these.`,
@@ -69,6 +66,10 @@ export const firewall: PreflightCheck = {
     }),
 };
 
+/** Chains that drop, but for FORWARD of iptables, whose policy is a fact of its own. */
+const otherDrops = ({ firewall: { dropChains = [] } }: Facts): NonNullable<Facts['firewall']['dropChains']> =>
+  dropChains.filter(({ family, table, hook }) => !(family === 'ip' && table === 'filter' && hook === 'forward'));
+
 /** Where a host serves like this already, its administrator has found a way. */
 function beyondUs({ cluster: { network } }: PreflightContext, host: Host, facts: Facts): PreflightFinding[] {
   const hasIpvs = facts.interfaces.some(({ name }) => name === IPVS_LINK);
@@ -94,7 +95,7 @@ function guestsCutOff({ cluster: { network } }: PreflightContext, host: Host, fa
   const bridges = facts.kernelFeatures.unfilteredBridges ?? [];
   const drops =
     (facts.iptables.forwardPolicy === 'DROP' && network.forwarding !== 'accept') ||
-    (facts.firewall.dropChains ?? []).some(({ family, table, hook }) => hook === 'forward' && !(family === 'ip' && table === 'filter'));
+    otherDrops(facts).some(({ hook }) => hook === 'forward');
   if (bridges.length === 0 || !drops || !isNode(host)) return undefined;
   const bridge = quote(bridges[0]!);
   const rule = facts.firewall.ufw

@@ -18,14 +18,14 @@ export const reachability: PreflightCheck = {
       return facts !== undefined && hasFirewall(facts) && (!isOurs(facts) || keepsOut(facts, addresses.get(from)!, port));
     };
     const closed = network.passages.filter(({ state }) => state === 'blocked');
-    const blocked = closed.filter((passage) => passage.why === FORBIDDEN || !isUnadmitted(passage));
+    const isExcused = (passage: (typeof closed)[number]): boolean => passage.why !== FORBIDDEN && isUnadmitted(passage);
+    const blocked = closed.filter((passage) => !isExcused(passage));
     const untold = [
       ...new Set(
         closed.filter((passage) => isUnadmitted(passage) && isOurs(hosts[passage.to]!) && !isTold(passage.to)).map(({ to }) => to),
       ),
     ];
-    const excused = closed.filter((passage) => passage.why !== FORBIDDEN && isUnadmitted(passage));
-    const untried = [...new Set(excused.map(({ to }) => to))].filter((host) => !isOurs(hosts[host]!));
+    const untried = [...new Set(closed.filter(isExcused).map(({ to }) => to))].filter((host) => !isOurs(hosts[host]!));
     // The reason differs between hosts that are not reached and hosts that refuse; it is no part of what is told together.
     const bundles = [...groupBy(blocked, ({ why }) => why ?? '')].flatMap(([why, alike]) =>
       fold(alike.map(({ from, to, protocol, port, by }) => ({ from, to, what: `${protocol} port ${port} (${by})` }))).map((bundle) => ({
