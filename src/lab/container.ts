@@ -63,11 +63,13 @@ function nspawn(options: ContainerOptions): string[] {
   return [
     ...[...unified, 'systemd-nspawn', '--quiet', '--settings=no', '--boot', '--keep-unit', '--register=no', '--link-journal=no'],
     ...['--resolv-conf=off', '--timezone=off', '--private-users=no', '--capability=all', '--system-call-filter=@keyring bpf @module'],
+    // The clock and the kernel's modules are this machine's.
+    '--drop-capability=CAP_SYS_TIME',
     `--machine=${options.machine}`,
     `--hostname=${options.hostname}`,
     `--network-bridge=${options.bridge}`,
     `--directory=${options.directory}/root`,
     `--bind=${options.directory}/var:/var`,
-    ...options.binds.map((path) => `--bind=${path}`),
+    ...options.binds.map((path) => (path.startsWith('/dev/') ? `--bind=${path}` : `--bind-ro=${path}`)),
   ];
 }

@@ -9,7 +9,7 @@ import { checkName } from './names.ts';
 import { withLock } from './lock.ts';
 import { restoreMachineSettings } from './machine.ts';
 import { networkDown } from './network.ts';
-import { allLabsLock, labLock, labRoot, stateRoot } from './paths.ts';
+import { allLabsLock, hostRoot, labLock, labRoot, stateRoot } from './paths.ts';
 import { requireMachine } from './prerequisites.ts';
 import { removePartialSnapshots } from './snapshot.ts';
 import { readRecord, readRecords } from './record.ts';
@@ -45,8 +45,10 @@ export async function remove(record: LabRecord): Promise<void> {
   await networkDown(record);
   await removeFiles(record);
   await withLock(allLabsLock(), { wait: true, what: 'all labs' }, async () => {
+    // The record goes last: by it the next `down` goes on with one that was interrupted.
+    await Promise.all(record.hosts.map(({ name }) => removeTree(hostRoot(record.name, name))));
+    if ((await readRecords()).every(({ name }) => name === record.name)) await restoreMachineSettings();
     await removeTree(labRoot(record.name));
-    if ((await readRecords()).length === 0) await restoreMachineSettings();
   });
 }
 

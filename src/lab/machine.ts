@@ -12,6 +12,9 @@ const wanted: readonly { key: string; value: number; forwardOnly: boolean }[] = 
   { key: 'net/ipv4/ip_forward', value: 1, forwardOnly: true },
 ];
 
+/** The kernel sets it to the opposite of `ip_forward` whenever that changes (inet_forward_change in net/ipv4/devinet.c). */
+const REDIRECTS = 'net/ipv4/conf/all/accept_redirects';
+
 function file(): string {
   return join(stateRoot(), '.machine.json');
 }
@@ -35,7 +38,12 @@ export async function raiseMachineSettings(options: { forward: boolean }): Promi
     if (forwardOnly && !options.forward) continue;
     const now = await setting(key);
     if (Number(now) >= value) continue;
-    const found = { [key]: now, boot: await thisBoot(), bridges: (await bridges()).join(' ') };
+    const found = {
+      [key]: now,
+      ...(forwardOnly ? { [REDIRECTS]: await setting(REDIRECTS) } : {}),
+      boot: await thisBoot(),
+      bridges: (await bridges()).join(' '),
+    };
     await writeFileAtomic(file(), JSON.stringify({ ...found, ...(await remembered()) }));
     await writeFile(`/proc/sys/${key}`, String(value));
   }
@@ -48,8 +56,9 @@ export async function restoreMachineSettings(): Promise<void> {
   const relied = (await bridges()).some((name) => before['bridges']?.split(' ').includes(name) === false);
   for (const { key, value, forwardOnly } of wanted) {
     const was = before[key];
-    if (was === undefined || (forwardOnly && relied)) continue;
-    if ((await setting(key)) === String(value)) await writeFile(`/proc/sys/${key}`, was);
+    if (was === undefined || (forwardOnly && relied) || (await setting(key)) !== String(value)) continue;
+    await writeFile(`/proc/sys/${key}`, was);
+    if (forwardOnly && before[REDIRECTS] !== undefined) await writeFile(`/proc/sys/${REDIRECTS}`, before[REDIRECTS]);
   }
   await rm(file(), { force: true });
 }

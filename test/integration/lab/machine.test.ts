@@ -34,6 +34,14 @@ lab machine 'm.restoreMachineSettings()'; cat /proc/sys/net/ipv4/ip_forward`);
   expect(said).toBe(`1\n${after}`);
 });
 
+test('after the last lab, a machine that took no redirects takes none', async () => {
+  const said = await apart(`${noLabs}
+echo 128 >instances; mount --bind instances /proc/sys/fs/inotify/max_user_instances
+cd /proc/sys/net/ipv4; echo 0 >ip_forward; echo 0 >conf/all/accept_redirects
+lab machine 'm.raiseMachineSettings({ forward: true })'; lab machine 'm.restoreMachineSettings()'; cat ip_forward conf/all/accept_redirects`);
+  expect(said).toBe('0\n0');
+});
+
 /** Makes the disk of a container from an empty image, and goes into its upper layer. */
 const disk = `${noLabs}; mkdir -p image/var
 lab disk 'm.makeDisk({ name: "one", user: "root" }, { name: "w-1", image: "image" }, { publicKey: "" })'
