@@ -41,7 +41,7 @@ export const forwarding: Component = {
   leaves: { chains: ['SLIPWAY'] },
   declare({ cluster, host, facts, ports }) {
     const node = isNode(host);
-    const { podCidr, flannel } = cluster.network;
+    const { podCidr, serviceCidr, flannel } = cluster.network;
     const open = ports.flatMap((port) => admitted(cluster, port).map((cidr) => ({ cidr, protocol: port.protocol, port: port.port })));
     return {
       packages: node ? forwardingPackages : [],
@@ -53,6 +53,7 @@ export const forwarding: Component = {
             template: 'forwarding/apply.sh.hbs',
             data: {
               podCidr,
+              serviceCidr,
               ports: OPENED_PORTS,
               // The other backends are tied to no link.
               address: node && ['vxlan', 'host-gw'].includes(flannel.backend) ? nodeAddress(host) : undefined,

@@ -1,7 +1,10 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { execa } from 'execa';
+import { quote } from '../../src/base/quote.ts';
 import { LET_IN } from '../../src/components/forwarding.ts';
+import { KUBECTL } from '../../src/components/topology.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { difference, FINGERPRINT } from './fingerprint.ts';
 import { well } from './installed-lab.ts';
@@ -46,6 +49,15 @@ until [ -z "$(systemctl show -P Job kube-proxy)" ]; do sleep 0.2; done
 iptables -w -X CANARY 2>/dev/null || [ "$(systemctl show -P InvocationID kube-proxy)" != "$was" ]
 systemctl start slipway-forwarding`;
 
+/** As of an ingress controller with hostNetwork; the kubelet stands in for it. */
+function toHostNetwork(address: string): string {
+  const metadata = { name: 'ingress', labels: { 'kubernetes.io/service-name': 'ingress' } };
+  const service = { apiVersion: 'v1', kind: 'Service', metadata, spec: { type: 'NodePort', ports: [{ port: 10250, nodePort: 30250 }] } };
+  const endpoints = { addressType: 'IPv4', ports: [{ name: '', port: 10250 }], endpoints: [{ addresses: [address] }] };
+  const slice = { apiVersion: 'discovery.k8s.io/v1', kind: 'EndpointSlice', metadata, ...endpoints };
+  return JSON.stringify({ apiVersion: 'v1', kind: 'List', items: [service, slice] });
+}
+
 /** Declares the tests: hosts of a Debian release, each with another firewall, become a cluster and are given back. */
 export function firewallTests(name: string, release: string, roles: Readonly<Record<string, string>> = {}): void {
   let lab: TestLab;
@@ -70,6 +82,13 @@ export function firewallTests(name: string, release: string, roles: Readonly<Rec
     const added = await rules();
     for (const host of hosts) expect(difference(before[host]!, added[host]!).filter((line) => line.startsWith('-'))).toEqual([]);
     expect(await lab.on('cp-1', 'ufw status')).toContain('Status: active');
+  });
+
+  test('let a NodePort lead to what listens in another node’s own network', async () => {
+    const [server, node] = await Promise.all(['cp-1', 'w-2'].map((host) => lab.on(host, 'hostname -I | cut -d " " -f 1')));
+    await lab.on('cp-1', `echo ${quote(toHostNetwork(server!))} | ${KUBECTL} apply -f -`);
+    await lab.on('w-2', 'until iptables -w -t nat -S | grep -q "to-destination.*:10250"; do sleep 0.2; done');
+    await execa('bash', ['-c', `exec 3<>/dev/tcp/${node}/30250`], { timeout: 20_000 });
   });
 
   test('let it through after they were reloaded and restarted', async () => {
