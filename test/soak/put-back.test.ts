@@ -1,6 +1,8 @@
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { keptImage } from '../../src/artifacts/catalogue.ts';
+import { sh } from '../../src/base/quote.ts';
 import { killedAt, whenDone } from '../helpers/apply.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
@@ -92,6 +94,17 @@ describe('a setting with which a daemon calls itself healthy, and does no work',
     ],
   ])('is put back where %s', async (_, components, words) => {
     expect(await failedWith(lab, components)).toContain(words);
+  });
+
+  test('is put back where the kubelet turns a pod away that ran', async () => {
+    const free = Number.parseInt(await lab.kubectl("get node w-1 -o jsonpath='{.status.allocatable.memory}'")) >> 10;
+    const container = { name: 'large', image: keptImage('image-pause'), resources: { requests: { memory: `${free - 500}Mi` } } };
+    const overrides = JSON.stringify({ spec: { nodeName: 'w-1', containers: [container] } });
+    await lab.kubectl(sh`run large --image ${container.image} --overrides ${overrides}`);
+    await lab.kubectl('wait pod large --for condition=Ready --timeout 90s');
+    const said = await failedWith(lab, 'kubelet: { args: { system-reserved: memory=1Gi } }');
+    expect(said).toMatch(/has turned away pods that were ready:\n.*default\/large.*OutOfmemory/);
+    await lab.ok('apply', '--yes');
   });
 
   test('is put back where the only controller manager cannot lead', async () => {

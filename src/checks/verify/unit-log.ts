@@ -117,6 +117,10 @@ const signs: readonly Sign[] = [
     pattern: /had data of etcd, and has none/,
     hint: 'mount the disk with its data: etcd starts then by itself; its log tells what to do when they are gone',
   },
+  {
+    pattern: /has turned away pods that were ready/,
+    hint: 'they do not fit the node any more, and those of the next may not either: reserve less, or drain nodes before their turn',
+  },
   { pattern: /no space left on device/i, hint: 'a file system is full: df -h, df -i' },
   { pattern: /read-only file system/i, hint: 'a file system has become read-only: dmesg tells why' },
   {
@@ -145,7 +149,7 @@ const signs: readonly Sign[] = [
   { pattern: /swap/i, hint: 'swap is on: swapoff -a, and take it out of /etc/fstab' },
   // Its fence has killed it, not the kernel.
   { pattern: /the API server starts when it does/, hint: 'mend etcd: the API server starts by itself then' },
-  { pattern: /status=137|signal=?9|killed, status=9|oom/i, hint: 'it was killed, perhaps for want of memory: dmesg | grep -i oom' },
+  { pattern: /status=137|signal=?9|killed, status=9|oom[- ]kill/i, hint: 'it was killed, perhaps for want of memory: dmesg | grep -i oom' },
   {
     pattern: /127\.0\.0\.1:2379.*(?:refused|deadline)|(?:refused|deadline).*127\.0\.0\.1:2379/i,
     hint: 'etcd on this host does not answer: systemctl status etcd',

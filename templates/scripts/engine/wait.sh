@@ -1,6 +1,6 @@
 # Behind steps.sh, for steps that wait: `s_wait SECONDS RESTARTS UNIT...` waits until `s_condition` holds, which is defined ahead of it. It waits on the
 # host, where a look costs no round trip. The last look's words are the explanation of a failure. It gives up after that many seconds, or when the units were
-# restarted so many times meanwhile, and shows their last words.
+# restarted so many times meanwhile, or at once when the condition exits with 99, and shows their last words.
 
 s_restarts() { systemctl show -p NRestarts "$@" | awk -F= '{ n += $2 } END { print n + 0 }'; }
 # Sets s_clock, in hundredths of a second. Looks are many, on hosts that have better to do: no program is started for what the shell knows.
@@ -12,7 +12,8 @@ s_wait() {
   s_tick
   s_end=$((s_clock + s_seconds * 100)) s_counted=$s_clock
   until s_out=$(exec 2>&1 </dev/null; s_condition); do
-    s_why='' s_began=$s_clock
+    case $? in 99) s_why='waiting will not change that' ;; *) s_why='' ;; esac
+    s_began=$s_clock
     s_tick
     [ "$s_clock" -lt "$s_end" ] || s_why="still not so after $s_seconds s"
     if [ $((s_clock - s_counted)) -ge 200 ]; then

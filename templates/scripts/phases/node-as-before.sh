@@ -3,10 +3,23 @@
 
 [ -s "$BEFORE" ] || exit 0
 s_not_yet() { printf '%s\n' "$1"; sleep 0.5; exit 1; }
+s_since=$(s_started kubelet.service)
+# A kubelet looks at its pods a second after it has told of its node, and ends for good those that it would not take now. The API hears of that when they have
+# ended, its log at once (kubernetes, pkg/kubelet: AddPod, and desiredStateOfWorldPopulator.Run). Where the log has no such words, a quarter of a minute does.
+if grep -q '^well pod ' "$BEFORE"; then
+  s_log=$(journalctl -q --since "@$(stat -c %Y "$BEFORE")" "_SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID kubelet.service)" -o cat |
+    grep -F -e 'Pod admission denied' -e 'Finished populating initial' | grep -v 'operation.*resize') || :
+  case $s_log in
+    *'Finished populating'*) ;;
+    *) [ $(($(date +%s) - s_since)) -ge 15 ] || s_not_yet 'kubelet.service runs, and has not looked at its pods yet' ;;
+  esac
+  s_lost=$(printf '%s\n' "$s_log" | grep -F -e "$(sed -n 's/^well pod .* //p' "$BEFORE")") &&
+    { printf '%s\n' 'kubelet.service has turned away pods that were ready:' "$s_lost"; exit 99; }
+fi
 s_now=$(s_seen) || s_not_yet 'the API does not answer the node'
 s_of() { printf '%s\n' "$s_now" | sed -n "s/^$1 //p"; }
 if grep -qx 'well node' "$BEFORE"; then
-  [ "$(date -d "$(s_of told)" +%s)" -ge "$(s_started kubelet.service)" ] ||
+  [ "$(date -d "$(s_of told)" +%s)" -ge "$s_since" ] ||
     s_not_yet 'kubelet.service runs, and has not told the API of its node since it was started'
   [ -z "$(s_of ill | grep -x node)" ] || s_not_yet "the node was ready before, and is not: kubelet.service says $(s_of said)"
 fi

@@ -31,6 +31,7 @@ describe('the gate of a node', () => {
     // What units answer on their ports.
     await stub('timeout', 'echo HTTP 200');
     await stub('sleep', ':');
+    await stub('journalctl', ':');
     // The clock runs so fast that every second look is the last.
     await stub('cut', `echo x >>${directory}/looks; wc -l <${directory}/looks | sed 's/$/00/'`);
     await stub('kubectl', `case "$*" in *'get node w-1 '*) cat ${directory}/node ;; *spec.nodeName=w-1*) cat ${directory}/pods ;; esac`);
@@ -89,6 +90,24 @@ describe('the gate of a node', () => {
     await says(after);
     const { exitCode, stdout } = await run('condition');
     expect([exitCode, stdout]).toEqual(complaint === undefined ? [0, ''] : [1, complaint]);
+  });
+
+  test('is not passed before a kubelet that has just started has looked at its pods', async () => {
+    await says({ pods: { 'a/b': true } });
+    await run('before');
+    await stub('date', '[ "$1" = -d ] && exec /bin/date "$@"; /bin/date -d 2026-12-17T12:00:04Z "$@"');
+    expect(await run('condition')).toMatchObject({ exitCode: 1, stdout: 'kubelet.service runs, and has not looked at its pods yet' });
+    await stub('journalctl', 'echo Finished populating initial desired state of world');
+    expect(await run('condition')).toMatchObject({ exitCode: 0 });
+  });
+
+  test('fails for good at a pod that was ready, and that the kubelet has turned away', async () => {
+    await says({ pods: { 'a/b': true } });
+    await run('before');
+    await stub('journalctl', 'echo Pod admission denied podUID=new; echo Pod admission denied podUID=uid operation=resize');
+    expect(await run('condition')).toMatchObject({ exitCode: 0 });
+    await stub('journalctl', 'echo Pod admission denied podUID=uid');
+    expect(await run('condition')).toMatchObject({ exitCode: 99, stdout: expect.stringContaining('has turned away pods that were ready') });
   });
 
   test('is not passed while the API does not answer', async () => {
