@@ -74,9 +74,9 @@ export function returnSeconds(cluster: Cluster): number {
 
 /**
  * Whether a check can drain a server, as since HAProxy 2.4. It is not installed when this is planned; the systems that come with an older one, Debian 11 and what is
- * made of it, are those with the oldest systemd that we take.
+ * made of it, are those with the oldest systemd that we take, unless that is a backport.
  */
-const canDrain = ({ systemdVersion }: Facts): boolean => systemdVersion > 247;
+const canDrain = ({ systemdVersion, os }: Facts): boolean => systemdVersion > 247 && !(os.id === 'debian' && os.versionId === '11');
 
 /** What it needs of the distribution. */
 export const apiEndpointPackages: readonly PackageUse[] = [{ name: 'haproxy', provides: ['haproxy'] }];

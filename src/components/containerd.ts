@@ -1,5 +1,5 @@
 import { quote, sh } from '../base/quote.ts';
-import type { Facts } from '../facts/facts.ts';
+import type { CgroupDriver, Facts } from '../facts/facts.ts';
 import type { Component } from './component.ts';
 import { oomScore } from './resources.ts';
 import { BIN, BRIDGE, isNode, UNITS } from './topology.ts';
@@ -52,8 +52,14 @@ function mirrorAt(url: string): { url: string; overridePath: boolean } {
   return { url, overridePath: parts.includes('v2') && parts.at(-1) !== 'v2' };
 }
 
-/** Who makes the control groups of pods. The kubelet and the runtime must agree: https://kubernetes.io/docs/setup/production-environment/container-runtimes/#cgroup-drivers */
-export const cgroupDriver = ({ kernelFeatures }: Facts): 'systemd' | 'cgroupfs' => (kernelFeatures.cgroup === 2 ? 'systemd' : 'cgroupfs');
+/**
+ * Who makes the control groups of pods; the kubelet and the runtime must agree. It stays when a node boots with the other version of them: a kubelet with
+ * another driver finds no group of any pod, and ends them all.
+ *
+ * @see https://kubernetes.io/docs/setup/production-environment/container-runtimes/#cgroup-drivers
+ */
+export const cgroupDriver = (facts: Facts): CgroupDriver =>
+  facts.cgroupDriver ?? (facts.kernelFeatures.cgroup === 2 ? 'systemd' : 'cgroupfs');
 
 export const containerd: Component = {
   name: 'containerd',

@@ -1,5 +1,6 @@
 import semver from 'semver';
-import { sh } from '../base/quote.ts';
+import { sh, type Shell } from '../base/quote.ts';
+import { BEHIND_STUB, RESOLV_CONF } from '../base/resolver.ts';
 import { hasDnsCache, STATIC_PODS } from '../config/dns-cache.ts';
 import { isOff } from '../config/flags.ts';
 import { podAddresses } from '../config/rules/network.ts';
@@ -60,17 +61,46 @@ function givingWayTo(args: Readonly<Record<string, string>>): Record<string, unk
   };
 }
 
+/** By manager, shell text that sets `now` to what its checkpoint shares out. Another kernel leaves some pages more or fewer (kubernetes, issue 131253). */
+const sharedOut = (args: Readonly<Record<string, string>>): Record<string, Shell> => ({
+  cpu: 'now=$(cat /sys/devices/system/cpu/online)',
+  memory: sh`now=$(grep -h -e MemTotal -e HugePages_Total /sys/devices/system/node/node*/meminfo; echo ${args['reserved-memory'] ?? ''})`,
+});
+
 /**
- * Without the flag the policy may be that of somebody's drop-in, whose checkpoint is valid: so a mark tells that it was a flag's.
+ * The kubelet ends at a checkpoint of another policy or machine. Without the flag the policy may be that of somebody's drop-in, whose checkpoint is valid: so
+ * a mark tells that it was a flag's, and of which machine.
  *
  * @see https://kubernetes.io/docs/tasks/administer-cluster/cpu-management-policies/#changing-the-cpu-manager-policy
  */
-function forgetOtherPolicy(manager: string, policy: string | undefined): string {
-  const checkpoint = `/var/lib/kubelet/${manager}_manager_state`;
-  const mark = `${checkpoint}.by-flag`;
-  return policy === undefined
-    ? sh`[ ! -e ${mark} ] || rm -f ${checkpoint} ${mark}`
-    : sh`touch ${mark}; grep -qs ${`policyName[^[:alpha:]]*${policy}`} ${checkpoint} || rm -f ${checkpoint}`;
+const forgetOtherCheckpoints = (args: Readonly<Record<string, string>>): Shell[] =>
+  Object.entries(sharedOut(args)).map(([manager, machine]) => {
+    const policy = args[`${manager}-manager-policy`];
+    const checkpoint = `/var/lib/kubelet/${manager}_manager_state`;
+    const mark = `${checkpoint}.by-flag`;
+    if (policy === undefined) return sh`[ ! -e ${mark} ] || rm -f ${checkpoint} ${mark}`;
+    return [
+      machine,
+      sh`grep -qs ${`policyName[^[:alpha:]]*${policy}`} ${checkpoint} || rm -f ${checkpoint}`,
+      sh`[ ! -s ${mark} ] || [ "$(cat ${mark})" = "$now" ] || rm -f ${checkpoint}`,
+      sh`echo "$now" >${mark}`,
+    ].join('; ');
+  });
+
+const RESOLVER_LINK = '/run/slipway-kubelet/resolv.conf';
+
+/**
+ * Pods get the name servers of the file that was right when the host was read, unless systemd-resolved has come or gone since, as with a new release of the
+ * system: no pod starts without the file, and CoreDNS would ask itself at the address of the stub.
+ */
+function linkResolver(found: string): Shell {
+  const isStub = '$1 == "nameserver" { if ($2 ~ /^127[.]0[.]0[.]5[34]$/) stub = 1; else other = 1 } END { exit !stub || other }';
+  return [
+    sh`file=${found}`,
+    sh`if awk ${isStub} ${RESOLV_CONF}; then [ ! -e ${BEHIND_STUB} ] || file=${BEHIND_STUB}`,
+    sh`elif [ ! -e "$file" ] && [ -e ${RESOLV_CONF} ]; then file=${RESOLV_CONF}; fi`,
+    sh`ln -sfn "$file" ${RESOLVER_LINK}`,
+  ].join('; ');
 }
 
 export const kubelet: Component = {
@@ -112,7 +142,7 @@ export const kubelet: Component = {
               cgroupDriver: cgroupDriver(facts),
               cgroupV1: facts.kernelFeatures.cgroup === 1,
               statsFromRuntime: facts.containerdBeside && semver.gte(versions.kubelet, NO_CADVISOR_FLAGS),
-              resolvConf: facts.resolvConf.path,
+              resolvConf: RESOLVER_LINK,
               maxPods: Math.min(MOST_PODS, podAddresses(cluster.network)),
               reserved: reservedFor(facts, { controlPlane: isControlPlane(host) }),
               ...givingWayTo(args),
@@ -164,7 +194,8 @@ export const kubelet: Component = {
           given: `${PKI}/${identity.name}.crt`,
           renewed: KUBELET_IDENTITY,
           allRenewed: KUBELET_IDENTITY.replace('current', '*'),
-          forgetOtherPolicies: ['cpu', 'memory'].map((manager) => forgetOtherPolicy(manager, args[`${manager}-manager-policy`])),
+          forgetOtherCheckpoints: forgetOtherCheckpoints(args),
+          linkResolver: linkResolver(facts.resolvConf.path),
         },
         restartOnRenewal: semver.lt(versions.kubelet, SERVES_RENEWED) ? ['kubelet-server'] : [],
         // Of another signer it needs another identity.

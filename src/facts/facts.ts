@@ -12,11 +12,13 @@ export interface ClusterTraces {
   address?: string | undefined;
 }
 
+export type CgroupDriver = 'systemd' | 'cgroupfs';
+
 /** What one host is, as read by the facts script in one round trip. Sizes in bytes, times in milliseconds since 1970 unless named otherwise. */
 export interface Facts {
   hostname: string;
   os: { id: string; versionId: string; prettyName: string; like: readonly string[] };
-  /** Go's names: amd64, arm64; anything else as uname prints it. */
+  /** Of its programs, by Go's names: amd64, arm64; anything else as uname prints it. */
   arch: string;
   kernel: string;
   /** The command of process 1. */
@@ -64,7 +66,7 @@ export interface Facts {
         selinux?: boolean | undefined;
       }
     | undefined;
-  /** Daemons that look after network interfaces, and are at work. */
+  /** Daemons that look after network interfaces, and are at work or were when the host became a node. */
   networkManagers?: readonly ('NetworkManager' | 'systemd-networkd')[] | undefined;
   /** What the kernel can do: by trying, or because the module is there to be loaded (then it is in `unloaded`). */
   kernelFeatures: {
@@ -102,7 +104,7 @@ export interface Facts {
     docker: boolean;
     nftablesService: boolean;
     /** Base chains that drop by their policy or, what comes in, by a rule against all; iptables' own among them (`ip filter FORWARD`). */
-    dropChains?: readonly { family: string; table: string; chain: string; hook: 'input' | 'forward' }[] | undefined;
+    dropChains?: readonly { family: string; table: string; chain: string; hook: 'input' | 'forward' | 'output' }[] | undefined;
     /** One of them is in the tables of iptables-legacy. */
     legacyDrops?: boolean | undefined;
     /** A file that gives iptables its rules at boot, and has some of a cluster's. */
@@ -112,6 +114,8 @@ export interface Facts {
   };
   /** fapolicyd is at work, and no rule of it speaks of our programs. */
   fapolicyd?: boolean | undefined;
+  /** The sudo by which these facts were read writes down what it is sent. */
+  sudoRecords?: boolean | undefined;
   selinux: 'enforcing' | 'permissive' | 'disabled';
   /** `address` is `*` for every address; `process` is empty for the kernel's own sockets (vxlan, wireguard) and where it cannot be told. */
   listening: readonly { protocol: 'tcp' | 'udp'; address: string; port: number; process: string }[];
@@ -121,6 +125,8 @@ export interface Facts {
   commands: readonly string[];
   /** The cluster of ours that the host says it belongs to. */
   cluster?: ClusterTraces | undefined;
+  /** Who makes the control groups of pods on a node of ours. Missing: it cannot be told. */
+  cgroupDriver?: CgroupDriver | undefined;
   /** Whether our containerd has a place of its own, because somebody else's has the usual one or had it when we came. */
   containerdBeside: boolean;
   /**

@@ -80,21 +80,21 @@ export function readChains(lines: readonly string[]): {
   forwardPolicy: 'ACCEPT' | 'DROP' | undefined;
   drop: NonNullable<Facts['firewall']['dropChains']>;
 } {
-  const drop: { family: string; table: string; chain: string; hook: 'input' | 'forward' }[] = [];
+  const drop: { family: string; table: string; chain: string; hook: 'input' | 'forward' | 'output' }[] = [];
   let forwardPolicy: 'ACCEPT' | 'DROP' | undefined;
   let [family, table, chain] = ['', '', ''];
   const see = (hook: string, policy: string): void => {
     if (family === 'ip' && table === 'filter' && chain === 'FORWARD')
       forwardPolicy = policy === 'drop' || forwardPolicy === 'DROP' ? 'DROP' : 'ACCEPT';
     const isKnown = drop.some((one) => one.family === family && one.table === table && one.chain === chain);
-    if (policy === 'drop' && (hook === 'input' || hook === 'forward') && ['ip', 'inet'].includes(family) && !isKnown)
+    if (policy === 'drop' && (hook === 'input' || hook === 'forward' || hook === 'output') && ['ip', 'inet'].includes(family) && !isKnown)
       drop.push({ family, table, chain, hook });
   };
   for (const line of lines) {
     const [, tableFamily, tableName] = /^table (\S+) (\S+) \{/.exec(line) ?? [];
     const [, chainName] = /^\s+chain (\S+) \{/.exec(line) ?? [];
     const [, hook, policy] = /^\s+type filter hook (\w+) .*; policy (\w+);/.exec(line) ?? [];
-    const [, builtin, target] = /^-P (FORWARD|INPUT) (\w+)$/.exec(line.startsWith('-A INPUT ') ? '-P INPUT DROP' : line) ?? [];
+    const [, builtin, target] = /^-P (FORWARD|INPUT|OUTPUT) (\w+)$/.exec(line.startsWith('-A INPUT ') ? '-P INPUT DROP' : line) ?? [];
     if (tableFamily !== undefined) [family, table] = [tableFamily, tableName!];
     else if (chainName !== undefined) chain = chainName;
     else if (hook !== undefined) see(hook, policy!);

@@ -1,10 +1,13 @@
 import { SlipwayError } from '../base/errors.ts';
+import { BEHIND_STUB, RESOLV_CONF } from '../base/resolver.ts';
 import type { ClusterTraces, Facts } from './facts.ts';
 import { readAddresses, readAdmitted, readChains, readLinks, readRoute, readRoutes, readSockets } from './network-output.ts';
 import { address, hostnameOf, isInterfaceName, printable, wholeNumber, word } from './values.ts';
 
 // Maps: an object has a `constructor` for the host that says so.
 const architectures = new Map(Object.entries({ x86_64: 'amd64', aarch64: 'arm64', armv7l: 'arm', i686: '386' }));
+/** What a system of 32 bits is on a kernel of 64, as Raspberry Pi OS has it. */
+const narrowArchitectures = new Map(Object.entries({ x86_64: '386', aarch64: 'arm' }));
 const selinuxModes = new Map(Object.entries({ '1': 'enforcing', '0': 'permissive' } as const));
 
 /** Whether this line carries the host's clock: the moment it arrives is the operator's clock for parseFacts. */
@@ -36,13 +39,14 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
   const present = commands.includes('iptables');
   const memory = keyed(section('memory'), ':');
   const kib = (key: string): number => wholeNumber(memory.get(key)?.replace(/ kB$/, '')) * 1024;
+  const machine = values.get('arch') ?? '';
   const version = values.get('iptables') ?? '';
   const leftovers = section('leftovers').map((line) => ({ of: line.slice(0, line.indexOf(' ')), path: line.slice(line.indexOf(' ') + 1) }));
 
   return {
     hostname: hostnameOf(readHostname(section('files')), host),
     os,
-    arch: architectures.get(values.get('arch') ?? '') ?? word(values.get('arch')),
+    arch: (values.get('bits') === '32' ? narrowArchitectures.get(machine) : undefined) ?? architectures.get(machine) ?? word(machine),
     kernel: word(values.get('kernel')),
     init: files.get('/proc/1/comm') ?? '',
     systemdVersion: Number(/^systemd (\d+)/.exec(values.get('systemd') ?? '')?.[1] ?? 0),
@@ -126,10 +130,12 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
       ...(section('admitted').length === 0 ? {} : { admitted: readAdmitted(section('admitted')) }),
     },
     fapolicyd: services.has('fapolicyd') && !services.has('fapolicyd-rules'),
+    sudoRecords: values.has('sudo'),
     selinux: selinuxModes.get(files.get('/sys/fs/selinux/enforce') ?? '') ?? 'disabled',
     listening: readSockets(section('sockets')),
     resolvConf: readResolv(section('resolv')),
     commands,
+    cgroupDriver: (['systemd', 'cgroupfs'] as const).find((driver) => driver === values.get('driver')),
     containerdBeside: isBeside(section('cluster'), leftovers),
     cluster: readCluster(section('cluster')),
     leftovers,
@@ -287,9 +293,8 @@ function readResolv(lines: readonly string[]): Facts['resolvConf'] {
     if (line.startsWith('file ')) files.set(line.slice(5), (current = []));
     else current.push(...[address(line.trim().split(/\s+/)[1])].filter((server) => server !== undefined));
   }
-  const own = files.get('/etc/resolv.conf') ?? [];
-  const real = '/run/systemd/resolve/resolv.conf';
+  const own = files.get(RESOLV_CONF) ?? [];
   const stub = own.length > 0 && own.every((server) => server === '127.0.0.53' || server === '127.0.0.54');
-  if (stub && files.has(real)) return { path: real, nameservers: files.get(real)! };
-  return { path: '/etc/resolv.conf', nameservers: own, ...(files.has('/etc/resolv.conf') ? {} : { missing: true }) };
+  if (stub && files.has(BEHIND_STUB)) return { path: BEHIND_STUB, nameservers: files.get(BEHIND_STUB)! };
+  return { path: RESOLV_CONF, nameservers: own, ...(files.has(RESOLV_CONF) ? {} : { missing: true }) };
 }

@@ -9,7 +9,7 @@ export const architecture: PreflightCheck = {
         ? []
         : [
             finding('error', name, {
-              what: `the processor architecture is ${arch}`,
+              what: `its system is for the processor architecture ${arch}`,
               hint: 'There are binaries for amd64 and arm64 only; on a 64-bit processor install a 64-bit system.',
             }),
           ],

@@ -44,6 +44,7 @@ export const firewall: PreflightCheck = {
             hint: `They stay: the plan has them let in ${opened(context, host)}, by rules that are marked "slipway", and reset removes these.`,
           }),
         ),
+        keptIn(context, host, facts),
         found.nftablesService && active.length === 0
           ? finding('warning', name, {
               what: 'nftables.service is enabled: every reload of it flushes all rules, those of kube-proxy and flannel too',
@@ -66,9 +67,9 @@ export const firewall: PreflightCheck = {
     }),
 };
 
-/** Chains that drop, but for FORWARD of iptables, whose policy is a fact of its own. */
+/** Chains that drop what comes in or passes, but for FORWARD of iptables, whose policy is a fact of its own. */
 const otherDrops = ({ firewall: { dropChains = [] } }: Facts): NonNullable<Facts['firewall']['dropChains']> =>
-  dropChains.filter(({ family, table, hook }) => !(family === 'ip' && table === 'filter' && hook === 'forward'));
+  dropChains.filter(({ family, table, hook }) => hook !== 'output' && !(family === 'ip' && table === 'filter' && hook === 'forward'));
 
 /** Where a host serves like this already, its administrator has found a way. */
 function beyondUs({ cluster: { network } }: PreflightContext, host: Host, facts: Facts): PreflightFinding[] {
@@ -88,6 +89,16 @@ function beyondUs({ cluster: { network } }: PreflightContext, host: Host, facts:
         })
       : undefined,
   ].filter((one) => one !== undefined);
+}
+
+/** What a host sends is its administrator's to let out. The ways to other hosts are tried; those to pods cannot be before there are any. */
+function keptIn({ cluster: { network } }: PreflightContext, host: Host, facts: Facts): PreflightFinding | undefined {
+  const found = facts.firewall.dropChains?.find(({ hook }) => hook === 'output');
+  if (found === undefined || isOurs(facts) || !isNode(host)) return undefined;
+  return finding('warning', host.name, {
+    what: `outgoing packets are dropped by default (chain ${found.family} ${found.table} ${found.chain}), and the plan lets none out`,
+    hint: `Let out all to ${network.podCidr} and ${network.serviceCidr}, and the cluster's ports to its hosts: or no probe of a pod succeeds.`,
+  });
 }
 
 /** Nodes need br_netfilter, with which the rules of FORWARD see what all bridges pass on. */

@@ -27,6 +27,7 @@ import { list, type PreflightCheck, type PreflightContext } from './preflight.ts
 import { reachability } from './reachability.ts';
 import { resolver } from './resolver.ts';
 import { selinux } from './selinux.ts';
+import { sudo } from './sudo.ts';
 import { swap } from './swap.ts';
 import { sysctls } from './sysctls.ts';
 
@@ -60,6 +61,7 @@ export const preflightChecks: readonly PreflightCheck[] = [
   firewall,
   selinux,
   fapolicyd,
+  sudo,
 ];
 
 /** Runs the checks; the same finding on several hosts becomes one. Errors come first. */

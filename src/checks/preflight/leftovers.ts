@@ -42,6 +42,7 @@ export const leftovers: PreflightCheck = {
       const units = [...paths('unit'), ...(facts.containerdBeside ? [] : paths('containerd'))];
       // On a host of ours a unit file that does not look like ours is one that somebody damaged, which apply mends; a drop-in is the administrator's wish.
       const dropIns = isOurs(facts) ? units.filter((path) => !path.endsWith('.service')) : [];
+      const packaged = isOurs(facts) && !facts.containerdBeside ? paths('containerd').filter((path) => !path.startsWith('/etc/')) : [];
       // Those before ours in the order of names are in force always, and meant to be: Multus, for one.
       const standby = isOurs(facts) ? paths('cni').filter((path) => path > CNI_CONFIG) : [];
       return [
@@ -66,6 +67,12 @@ export const leftovers: PreflightCheck = {
           : finding('error', name, {
               what: `units or drop-ins with names of ours are there: ${list(units)}`,
               hint: 'Stop them and remove them, with the package that brought them (dpkg -S or rpm -qf tells which).',
+            }),
+        packaged.length === 0
+          ? undefined
+          : finding('warning', name, {
+              what: `a package has brought another containerd (${list(packaged)}), and takes ours for its own: its removal stops ours`,
+              hint: 'Keep our config.toml when an upgrade of it asks, and run slipway repair after you have removed it.',
             }),
         containerd.length === 0
           ? undefined

@@ -54,11 +54,25 @@ f_v=$(uname -rm)
 f_kernel=${f_v% *}
 f_say kernel "$f_kernel"
 f_say arch "${f_v##* }"
+f_say bits "$(getconf LONG_BIT)"
 f_say cpus "$(nproc || grep -c '^processor' /proc/cpuinfo)"
 f_has systemctl && f_say systemd "$(systemctl --version)"
 f_iptables=
 f_has iptables && f_iptables=$(iptables -V) && f_say iptables "$f_iptables"
 [ -e /sys/fs/cgroup/cgroup.controllers ] && f_say cgroup 2
+# By the control groups of pods, which nobody edits; before there are any, by the kubelet's file.
+if [ -e /var/lib/slipway/owned ]; then
+  f_v=
+  for f_p in /sys/fs/cgroup /sys/fs/cgroup/pids; do
+    [ -d $f_p/kubepods ] && f_v="$f_v cgroupfs"
+    [ -d $f_p/kubepods.slice ] && f_v="$f_v systemd"
+  done
+  f_say driver "${f_v:-$(sed -n 's/^cgroupDriver: "\(.*\)"$/\1/p' /var/lib/kubelet/config.yaml)}"
+fi
+# A sudo that records what it is sent passes it on through a pipe of its own.
+f_v=
+read -r f_v </proc/$PPID/comm
+[ "$f_v" = sudo ] && [ -e /proc/$PPID/fd/0 ] && [ ! /proc/$$/fd/0 -ef /proc/$PPID/fd/0 ] && f_say sudo records
 f_section files
 grep -sH '' $f_files
 
@@ -184,7 +198,7 @@ if ! f_believe nf_tables; then
       case $f_l in
         table*) f_table="$2 $3"; printf '%s\n' "$f_l" ;;
         *'chain '*) f_chain=$2 ;;
-        *'type filter hook '[if]*)
+        *'type filter hook '[ifo]*)
           printf '\tchain %s {\n%s\n' "$f_chain" "$f_l"
           case "$f_table $f_chain $4 $f_l" in
             'ip filter INPUT '* | *' kube-proxy '* | *' firewalld '*) ;;
@@ -193,11 +207,12 @@ if ! f_believe nf_tables; then
       esac
     done
   fi
-  case $f_iptables in *nf_tables*) { f_has nft || iptables -S FORWARD; iptables -S INPUT; } | grep -E "$f_decides" ;; esac
+  case $f_iptables in *nf_tables*) { f_has nft || { iptables -S FORWARD; iptables -S OUTPUT; }; iptables -S INPUT; } | grep -E "$f_decides" ;; esac
 fi
 if grep -qx filter /proc/net/ip_tables_names; then
   f_l=iptables
   f_has iptables-legacy && f_l=iptables-legacy
+  $f_l -S OUTPUT | grep '^-P'
   f_v=$({ $f_l -S FORWARD; $f_l -S INPUT; } | grep -E "$f_decides")
   printf '%s\n' "$f_v"
   case "$f_l $f_v" in *-legacy*DROP* | *-legacy*REJECT*) echo legacy drops ;; esac
@@ -211,6 +226,9 @@ for f_u in firewalld ufw docker nftables fapolicyd; do
   for f_p in /etc/systemd/system/*.target.wants/$f_u.service; do [ -e "$f_p" ] && f_say "$f_u" enabled; done
 done
 [ -d /etc/fapolicyd ] && grep -rqsF /opt/slipway/ /etc/fapolicyd && f_say fapolicyd-rules enabled
+# One that we have told is there, also while it is stopped: or flanneld would be restarted whenever it comes or goes.
+[ -e /etc/NetworkManager/conf.d/slipway.conf ] && f_say NetworkManager enabled
+[ -e /etc/systemd/network/00-slipway.network ] && f_say systemd-networkd enabled
 # `systemctl show` has systemd tell all that it knows of each, which takes three times as long.
 set -- firewalld ufw docker nftables fapolicyd NetworkManager systemd-networkd
 [ -d /run/systemd/system ] && for f_v in $(systemctl is-active "$@"); do f_say "$1" "$f_v"; shift; done

@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { isSlipwayError, type SlipwayError } from '../../../src/base/errors.ts';
+import { parseFacts } from '../../../src/facts/parse.ts';
+import { factsScript } from '../../../src/facts/script.ts';
 import type { ConnectOptions, RemoteLogEntry } from '../../../src/remote/connect.ts';
 import type { Runner } from '../../../src/remote/runner.ts';
 import type { Prompts, Target } from '../../../src/remote/target.ts';
@@ -115,6 +117,15 @@ describe('the sudo of this machine', () => {
       );
       expect([2_000_000, 'refused']).toContain(length);
     }
+  });
+
+  test.each([
+    ['free', false],
+    ['boxed', false],
+    ['logged', true],
+  ])('of the user %s is seen to record what it is sent: %s', async (user, records) => {
+    const runner = await login(host.target(user), { prompts: person(password) });
+    expect(parseFacts((await runner.run(factsScript({ peers: [] }))).stdout, 0).sudoRecords).toBe(records);
   });
 
   test('holds a session and ends it', async () => {

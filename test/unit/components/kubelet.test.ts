@@ -30,22 +30,30 @@ afterAll(() => rmSync(directory, { recursive: true }));
 test.each([
   ['cpu', 'none', 'static'],
   ['memory', 'None', 'Static'],
-])('the checkpoint of the %s manager goes when a flag changes its policy, and only then', (manager, usual, other) => {
-  const checkpoint = join(directory, `${manager}_manager_state`);
-  const survives = (policyName: string, args: string): boolean => {
-    writeFileSync(checkpoint, JSON.stringify({ policyName }));
-    const unit = writtenWith(args)['/etc/systemd/system/kubelet.service']!;
-    for (const [, word] of unit.matchAll(/^ExecStartPre=\/bin\/sh -c (".*_manager_state.*")$/gm))
-      execFileSync('sh', ['-c', (JSON.parse(word!) as string).replaceAll('/var/lib/kubelet', directory)]);
-    return existsSync(checkpoint);
-  };
-  const flag = `${manager}-manager-policy: ${other}`;
-  expect(survives(usual, flag)).toBe(false);
-  expect(survives(other, flag)).toBe(true);
-  expect(survives(other, '')).toBe(false);
-  // Of a drop-in.
-  expect(survives(other, '')).toBe(true);
-});
+])(
+  'the checkpoint of the %s manager goes when a flag changes its policy or the machine is another, and only then',
+  (manager, usual, other) => {
+    const checkpoint = join(directory, `${manager}_manager_state`);
+    const survives = (policyName: string, args: string): boolean => {
+      writeFileSync(checkpoint, JSON.stringify({ policyName }));
+      const unit = writtenWith(args)['/etc/systemd/system/kubelet.service']!;
+      for (const [, word] of unit.matchAll(/^ExecStartPre=\/bin\/sh -c (".*_manager_state.*")$/gm))
+        execFileSync('sh', ['-c', (JSON.parse(word!) as string).replaceAll('$$', '$').replaceAll('/var/lib/kubelet', directory)]);
+      return existsSync(checkpoint);
+    };
+    const flag = `${manager}-manager-policy: ${other}`;
+    expect(survives(usual, flag)).toBe(false);
+    expect(survives(other, flag)).toBe(true);
+    writeFileSync(`${checkpoint}.by-flag`, 'of another machine');
+    expect(survives(other, flag)).toBe(false);
+    // As earlier versions have left it.
+    writeFileSync(`${checkpoint}.by-flag`, '');
+    expect(survives(other, flag)).toBe(true);
+    expect(survives(other, '')).toBe(false);
+    // Of a drop-in.
+    expect(survives(other, '')).toBe(true);
+  },
+);
 
 test.each([
   ['serialize-image-pulls: true', 'maxParallelImagePulls', undefined],

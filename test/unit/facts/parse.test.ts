@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { isSlipwayError } from '../../../src/base/errors.ts';
+import { cgroupDriver } from '../../../src/components/containerd.ts';
 import type { Facts } from '../../../src/facts/facts.ts';
 import { parseFacts } from '../../../src/facts/parse.ts';
 import { factsOf, output } from './fixture.ts';
@@ -359,6 +360,32 @@ describe('what other hosts print', () => {
     ],
   ])('a rule against all that comes in counts as a policy does: %j', (chains, tables) => {
     expect(parse({ chains }).firewall.dropChains).toMatchObject(tables.map((table) => ({ table, hook: 'input' })));
+  });
+
+  test.each([
+    ['aarch64', 32, 'arm'],
+    ['aarch64', 64, 'arm64'],
+    ['x86_64', 32, '386'],
+  ])('a kernel for %s under a system of %i bits runs programs for %s', (machine, bits, arch) => {
+    expect(parse({ values: `arch ${machine}\nbits ${bits}` }).arch).toBe(arch);
+  });
+
+  test.each([
+    ['cgroup 2', 'systemd'],
+    ['cgroup 2\ndriver  cgroupfs', 'cgroupfs'],
+    ['cgroup 2\ndriver  cgroupfs systemd', 'systemd'],
+    ['driver systemd', 'systemd'],
+    ['', 'cgroupfs'],
+  ])('with %j, control groups of pods are made by %s', (values, driver) => {
+    expect(cgroupDriver(parse({ values }))).toBe(driver);
+  });
+
+  test.each([
+    ['-P OUTPUT DROP', ['output']],
+    ['-P OUTPUT ACCEPT', []],
+    ['table inet mine {\n\tchain out {\n\t\ttype filter hook output priority 0; policy drop;', ['output']],
+  ])('chains that drop what is sent: %j', (chains, hooks) => {
+    expect(parse({ chains }).firewall.dropChains!.map(({ hook }) => hook)).toEqual(hooks);
   });
 
   test('whom a host admits is networks and ports, and nothing else', () => {

@@ -44,7 +44,7 @@ const otherContainerd = change({
   leftovers: [{ of: 'containerd', path: '/usr/lib/systemd/system/containerd.service' }],
 });
 const installed: Change = (facts) => ({ ...traces(['slipway', '/var/lib/slipway'])(facts), cluster: { name: 'prod' } });
-const dropChain = (hook: 'forward' | 'input') => ({ family: 'inet', table: 'filter', chain: hook, hook });
+const dropChain = (hook: 'forward' | 'input' | 'output') => ({ family: 'inet', table: 'filter', chain: hook, hook });
 
 /** The cluster file with some fields of some hosts changed. */
 function hosts(changes: Partial<Record<Name, Partial<Host>>>, cluster: Cluster = clusterOf()): Cluster {
@@ -407,6 +407,11 @@ const situations: Readonly<Record<string, Situation>> = {
       'w-1': { 'dns-cache-pods': 'shop/web\ndefault/db-0' },
       'w-2': { 'dns-cache-pods': [...'abcdefg'].map((one) => `shop/${one}`).join('\n') },
     },
+  },
+  'a sudo that records': { facts: { 'w-1': change({ sudoRecords: true }), 'w-2': both(installed, change({ sudoRecords: true })) } },
+  'a firewall that lets nothing out': { facts: { 'w-1': firewall({ dropChains: [dropChain('output')] }) } },
+  'a containerd that came after ours': {
+    facts: { 'w-1': traces(['slipway', '/var/lib/slipway'], ['containerd', '/usr/lib/systemd/system/containerd.service']) },
   },
   'fapolicyd at work': { facts: { 'w-1': change({ fapolicyd: true }) } },
 };

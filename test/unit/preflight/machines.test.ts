@@ -56,7 +56,7 @@ describe('operating system', () => {
 
 test('other processors are refused', () => {
   expect(findings({ facts: { 'w-1': change({ arch: 'arm' }) } })).toEqual([
-    'error architecture [w-1] the processor architecture is arm -> There are binaries for amd64 and arm64 only; on a 64-bit processor install a 64-bit system.',
+    'error architecture [w-1] its system is for the processor architecture arm -> There are binaries for amd64 and arm64 only; on a 64-bit processor install a 64-bit system.',
   ]);
   expect(findings({ facts: { 'w-1': change({ arch: 'arm64' }) } })).toEqual([]);
 });

@@ -3,6 +3,10 @@
 
 s_left() {
   find /proc -maxdepth 2 -name exe -lname "$OPT/*" -printf '%h\n' 2>/dev/null | sed 's|^/proc/||'
+  # Shims of other runtimes (gVisor, Kata). Docker's are for another namespace of containerd, and those of a cluster in a container see other processes.
+  find /proc -maxdepth 2 -name exe -lname '*/containerd-shim-*' -printf '%h\n' 2>/dev/null | while read -r s_p; do
+    if [ "$s_p/ns/pid" -ef /proc/self/ns/pid ] && grep -qszxF k8s.io "$s_p/cmdline"; then echo "${s_p#/proc/}"; fi
+  done
   s_in_pods
 }
 # A pod in the host's own network may have given it an address that another host gets next (kube-vip, keepalived). It has three seconds to take that away.
