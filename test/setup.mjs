@@ -149,7 +149,8 @@ export async function fetchBinaries({ optional = false, before = false } = {}) {
 export async function makeLabImage() {
   const { image } = await import('../dist/src/lab/image.js');
   await step('the images of lab hosts', async () => {
-    for (const release of ['bookworm', 'bullseye', 'trixie']) await image({ release }, (text) => console.log(`   ${text}`));
+    const bare = ['bookworm', 'bullseye', 'trixie'].map((release) => ({ release }));
+    for (const kind of [...bare, { release: 'bookworm', packages: ['haproxy'] }]) await image(kind, (text) => console.log(`   ${text}`));
   });
 }
 

@@ -4,6 +4,7 @@ import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { exists } from '../base/files.ts';
 import { programOf } from '../base/scripts.ts';
+import { list } from '../base/words.ts';
 import { run } from './command.ts';
 import { removeTree, writeForAll } from './fs.ts';
 import { unlessBusy, withLock } from './lock.ts';
@@ -19,10 +20,12 @@ const partialSuffix = '.partial';
 export interface ImageKind {
   release: string;
   vm?: boolean | undefined;
+  /** Of Debian, beside those that every host has. */
+  packages?: readonly string[] | undefined;
 }
 
 /** What a server of a small provider has; nothing that Kubernetes asks for beyond that. */
-const packages = [
+const basePackages = [
   ...['systemd', 'systemd-sysv', 'dbus', 'openssh-server', 'sudo', 'iproute2', 'iptables'],
   ...['ca-certificates', 'procps', 'kmod', 'zstd'],
 ];
@@ -33,10 +36,10 @@ const vmPackages = ['linux-image-amd64', 'udev', 'haproxy', 'conntrack', 'nftabl
  * The directory of the root file system for a Debian release, made on first use from the mirror that this machine's own apt uses.
  * It is shared by hosts as the lower layer of their overlay and never written again.
  */
-export async function image({ release, vm = false }: ImageKind, onProgress: (text: string) => void): Promise<string> {
+export async function image({ release, vm = false, packages = [] }: ImageKind, onProgress: (text: string) => void): Promise<string> {
   const sources = rewriteSources(await labSources(), release);
-  const include = vm ? [...packages, ...vmPackages] : packages;
-  const what = vm ? `${release} for virtual machines` : release;
+  const include = [...new Set([...basePackages, ...(vm ? vmPackages : []), ...packages.toSorted()])];
+  const what = `${release}${vm ? ' for virtual machines' : ''}${packages.length > 0 ? ` with ${list(packages)}` : ''}`;
   const key = sha256Of(JSON.stringify({ recipe, packages: include, release, sources })).slice(0, 12);
   const directory = join(imageRoot(), `${release}${vm ? '-vm' : ''}-${key}`);
   if (await exists(directory)) return directory;
@@ -87,7 +90,7 @@ async function bootstrap({ release, sources, include }: Bootstrap, directory: st
       code: 'LAB_IMAGE_FAILED',
       category: 'failed',
       evidence: cause instanceof SlipwayError ? cause.evidence : undefined,
-      hint: 'Its packages come from SLIPWAY_LAB_MIRROR, or else from the Debian mirror in the apt sources of this machine: see whether it answers, as with `apt-get update`.',
+      hint: 'Its packages come from SLIPWAY_LAB_MIRROR, or else from the Debian mirror in the apt sources of this machine: see whether it answers, as with `apt-get update`, and has all that --package names.',
       cause,
     });
   }
@@ -109,7 +112,7 @@ async function finish(root: string): Promise<void> {
     // Those of apt take its locks at random times, and that of dpkg writes files at midnight.
     'for timer in "$1"/lib/systemd/system/*.timer; do systemctl --root="$1" --quiet mask "${timer##*/}"; done',
     'systemctl --root="$1" --quiet mask systemd-networkd-wait-online.service console-getty.service',
-    '[ ! -e "$1"/usr/lib/systemd/system/haproxy.service ] || systemctl --root="$1" --quiet disable haproxy.service',
+    '[ ! -e "$1"/lib/systemd/system/haproxy.service ] || systemctl --root="$1" --quiet disable haproxy.service',
     'install -d -m 0700 "$1"/root/.ssh',
     // Wherever apt has run before it has what it makes of its lists; making it takes longer than installing a package.
     'chroot "$1" apt-get -qq check',

@@ -26,6 +26,8 @@ export interface LabRecord {
   /** Files written into `directory`, with the sha256 of what was written. */
   files: Record<string, string>;
   user: string;
+  /** What its images have beside the usual ones, sorted. */
+  packages?: readonly string[];
   /** The snapshot that it was made from. */
   from?: string;
   hosts: readonly LabHostRecord[];

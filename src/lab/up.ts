@@ -37,6 +37,8 @@ export interface LabUpOptions {
   offline?: boolean;
   /** Debian releases, one for each host; the last one counts for the rest. Default bookworm. */
   releases?: readonly string[];
+  /** Debian packages that all hosts have from the start. Each choice of them is an image of its own, which is made once. */
+  packages?: readonly string[];
   /** The label of a snapshot whose hosts, addresses and files it gets; nothing else of what the hosts are can be chosen then. */
   from?: string;
   /** Where cluster.yaml, known_hosts and the key are written; default the current directory. */
@@ -62,13 +64,14 @@ export interface Lab {
 /**
  * Makes a lab, or switches on what is off of one that exists and writes its missing files again. Returns when the user can log in to every host.
  * What a killed `up` left of this lab is removed first. Errors: LAB_EXISTS when it exists with other hosts, LAB_FILE_EXISTS rather than
- * overwrite a file that is not the lab's, LAB_BUSY, LAB_NAME, LAB_SIZE, LAB_RELEASE, LAB_USER, LAB_NOT_ROOT, LAB_NOT_LINUX, LAB_PREREQUISITES, LAB_NO_MIRROR,
+ * overwrite a file that is not the lab's, LAB_BUSY, LAB_NAME, LAB_SIZE, LAB_RELEASE, LAB_PACKAGE, LAB_USER, LAB_NOT_ROOT, LAB_NOT_LINUX, LAB_PREREQUISITES, LAB_NO_MIRROR,
  * LAB_NO_NETWORK, LAB_IMAGE_FAILED, LAB_HOST_SILENT, LAB_COMMAND_FAILED; from a snapshot LAB_SNAPSHOT_UNKNOWN, LAB_SNAPSHOT_IN_USE, LAB_SNAPSHOT_BROKEN.
  */
 export async function labUp(options: LabUpOptions = {}): Promise<Lab> {
   const { name = 'lab' } = options;
   checkName(name);
   checkUser(options.user ?? 'root');
+  options.packages?.forEach(checkPackage);
   await requireMachine({ vms: options.vms !== undefined });
   const record = await withLock(labLock(name), { wait: false, what: `lab "${name}"` }, async () => {
     const before = await readRecord(name);
@@ -86,7 +89,8 @@ async function make(name: string, options: LabUpOptions): Promise<LabRecord> {
   const directory = resolve(options.directory ?? '.');
   await refuseForeignFiles(directory);
   const images = new Map<string, string>();
-  for (const host of hostsOf(options)) if (!images.has(imageKey(host))) images.set(imageKey(host), await image(host, onProgress));
+  for (const host of hostsOf(options))
+    if (!images.has(imageKey(host))) images.set(imageKey(host), await image({ ...host, packages: packagesOf(options) }, onProgress));
   const record = await announce(() => newRecord({ ...options, name, directory }, images));
   const ssh = join(labRoot(name), 'ssh');
   await mkdir(ssh, { recursive: true, mode: 0o700 });
@@ -169,6 +173,7 @@ async function newRecord(
     directoryMade: !(await isDirectory(directory)),
     files: {},
     user,
+    packages: packagesOf(options),
     hosts: hostsOf(options, { number, prefix }).map((host) => ({ ...host, image: images.get(imageKey(host))! })),
   };
 }
@@ -181,6 +186,7 @@ async function again(record: LabRecord, options: LabUpOptions): Promise<LabRecor
     : hostsOf(options);
   if (
     asked.map(same).join() !== record.hosts.map(same).join() ||
+    (options.packages !== undefined && packagesOf(options).join() !== packagesOf(record).join()) ||
     (options.user ?? record.user) !== record.user ||
     (options.from ?? record.from) !== record.from ||
     (options.offline ?? record.offline) !== record.offline
@@ -211,6 +217,8 @@ async function answer(record: LabRecord, onProgress: (text: string) => void): Pr
 
 const imageKey = ({ release, vm }: ImageKind): string => `${release} ${String(vm === true)}`;
 
+const packagesOf = ({ packages }: Pick<LabUpOptions, 'packages'>): string[] => [...new Set(packages)].sort();
+
 function hostsOf(
   { hosts = 3, controlPlanes = 1, releases = ['bookworm'], vms }: LabUpOptions,
   network = { number: 0, prefix: '' },
@@ -224,5 +232,15 @@ function checkUser(user: string): void {
     code: 'LAB_USER',
     category: 'usage',
     hint: 'Use lower-case letters, digits, dashes and underscores.',
+  });
+}
+
+/** Debian Policy, 5.6.1: mmdebstrap would take anything else for a file or a pattern. */
+function checkPackage(name: string): void {
+  if (/^[a-z0-9][a-z0-9+.-]+$/.test(name)) return;
+  throw new SlipwayError(`"${name}" is no name of a Debian package`, {
+    code: 'LAB_PACKAGE',
+    category: 'usage',
+    hint: 'Name each by itself: --package haproxy --package conntrack.',
   });
 }

@@ -8,11 +8,11 @@ import { KUBECTL } from '../../src/components/topology.ts';
 import { removeSnapshot } from '../../src/lab/index.ts';
 import { takeLock } from '../../src/lab/lock.ts';
 import { readSnapshots } from '../../src/lab/snapshot-record.ts';
-import { labName, labWith, testLab, type TestLab } from './lab.ts';
+import { labName, labWith, testLab, WITH_PACKAGES, type TestLab } from './lab.ts';
 import { resultOf } from './result.ts';
 
-/** How many hosts the states have that tests start from; the first is the control plane. */
-const STATES = { pair: 2, trio: 3 };
+/** The states that tests start from; the first host is the control plane. Installations on bare hosts are compared with the pair. */
+const STATES = { pair: { hosts: 2 }, trio: { hosts: 3, flags: WITH_PACKAGES } };
 type State = keyof typeof STATES;
 
 /**
@@ -36,7 +36,7 @@ async function restoredOrInstalled(state: State): Promise<TestLab> {
   const label = await labelOf(state);
   const labels = (await readSnapshots()).map((snapshot) => snapshot.label);
   if (labels.includes(label) && existsSync(resultFile(label))) return well(await labWith(name, ['--from', label]));
-  const lab = await testLab(state, { hosts: STATES[state] });
+  const lab = await testLab(state, STATES[state]);
   await lab.ok('apply', '--yes');
   await writeFile(resultFile(label), JSON.stringify(await resultOf(lab)));
   for (const old of labels.filter((each) => each.startsWith(`${name}-`))) {

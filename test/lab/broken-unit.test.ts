@@ -2,13 +2,13 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { inspectScript, parseState } from '../../src/engine/state.ts';
-import { testLab, type TestLab } from '../helpers/lab.ts';
+import { testLab, WITH_PACKAGES, type TestLab } from '../helpers/lab.ts';
 
 describe('an apply whose unit does not come up', () => {
   let lab: TestLab;
   let text: string;
   beforeAll(async () => {
-    lab = await testLab('broken', { hosts: 1 });
+    lab = await testLab('broken', { hosts: 1, flags: WITH_PACKAGES });
     text = await readFile(join(lab.directory, 'cluster.yaml'), 'utf8');
   });
   afterAll(() => lab.down());

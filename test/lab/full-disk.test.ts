@@ -2,18 +2,16 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { errorsIn, watchedApply } from '../helpers/apply.ts';
-import { APT } from '../helpers/firewalls.ts';
-import { testLab, type TestLab } from '../helpers/lab.ts';
+import { testLab, WITH_PACKAGES, type TestLab } from '../helpers/lab.ts';
 import { converged, delivered } from '../helpers/scenarios.ts';
 
 describe('an install onto file systems that become full', () => {
   let lab: TestLab;
   beforeAll(async () => {
-    lab = await testLab('full-disk', { hosts: 1 });
+    // apt would fetch them to /opt, beside the deliveries: which of both meets the end of the room would be a matter of chance.
+    lab = await testLab('full-disk', { hosts: 1, flags: WITH_PACKAGES });
     const file = join(lab.directory, 'cluster.yaml');
     await writeFile(file, (await readFile(file, 'utf8')).replace('[control-plane, etcd]', '[control-plane, etcd, worker]'));
-    // apt would fetch it to /opt, beside the deliveries: which of both meets the end of the room would be a matter of chance.
-    await lab.on('cp-1', `${APT} haproxy >/dev/null && systemctl disable --now haproxy`);
     // Of different sizes, or they would be taken for one.
     for (const [directory, size] of Object.entries({ '/opt': '50M', '/var/lib/etcd': '60M' }))
       await lab.on('cp-1', `mkdir -p ${directory} && mount -t tmpfs -o size=${size},mode=0755 tmpfs ${directory}`);

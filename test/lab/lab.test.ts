@@ -179,6 +179,8 @@ describe('a lab of two hosts', () => {
     expect(await lab.labUp({ name, hosts: 2, directory })).toEqual(made);
     expect(await boots()).toEqual(before);
     await expect(lab.labUp({ name, hosts: 3, directory })).rejects.toMatchObject({ code: 'LAB_EXISTS' });
+    await expect(lab.labUp({ name, packages: ['haproxy'], directory })).rejects.toMatchObject({ code: 'LAB_EXISTS' });
+    await expect(lab.labUp({ name, packages: ['./own.deb'], directory })).rejects.toMatchObject({ code: 'LAB_PACKAGE' });
   });
 
   test('writes its files again when their directory is gone, and leaves one alone that was changed', async () => {
@@ -213,6 +215,7 @@ describe('an offline lab whose user is not root', () => {
       name,
       hosts: 1,
       offline: true,
+      packages: ['haproxy'],
       user: 'admin',
       sudoPassword: "it's: a secret",
       directory: join(scratch, 'offline'),
@@ -226,6 +229,10 @@ describe('an offline lab whose user is not root', () => {
   test('asks for the password, and takes it', async () => {
     expect((await ssh(made, 'cp-1', 'sudo --non-interactive id -u')).exitCode).not.toBe(0);
     expect((await ssh(made, 'cp-1', "sudo --stdin --prompt='' id -u", "it's: a secret\n")).stdout).toBe('0');
+  });
+
+  test('has the package that was asked for', async () => {
+    expect((await ssh(made, 'cp-1', '/usr/sbin/haproxy -v')).stdout).toContain('HAProxy version');
   });
 
   test('leads nowhere', async () => {

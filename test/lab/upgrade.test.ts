@@ -6,7 +6,7 @@ import { hasDataOf, LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { errorsIn, killedAt, watched, whenDone } from '../helpers/apply.ts';
 import { EXITS, mend, spoil } from '../helpers/bad-binary.ts';
-import { testLab, type Finished, type TestLab } from '../helpers/lab.ts';
+import { testLab, WITH_PACKAGES, type Finished, type TestLab } from '../helpers/lab.ts';
 import { refused } from '../helpers/refused.ts';
 import { installAt, kubeletVersions, NEW, OLD } from '../helpers/versions.ts';
 
@@ -29,7 +29,7 @@ describe('an upgrade that was killed when the control plane had had its turn', (
   let file: string;
   let before: string;
   beforeAll(async () => {
-    lab = await testLab('upgrade', { hosts: 2 });
+    lab = await testLab('upgrade', { hosts: 2, flags: WITH_PACKAGES });
     file = join(lab.directory, 'cluster.yaml');
     await installAt(lab, OLD);
     await lab.kubectl('create secret generic kept --from-literal=word=harbour');

@@ -7,7 +7,7 @@ import { parseCluster } from '../../src/config/parse.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { requireRecord } from '../../src/lab/record.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
-import { slipwayBin, slipwayIn, testLab, type TestLab } from '../helpers/lab.ts';
+import { slipwayBin, slipwayIn, testLab, WITH_PACKAGES, type TestLab } from '../helpers/lab.ts';
 import { openTerminal, type Terminal } from '../helpers/terminal.ts';
 
 /** What makes this person's hosts differ: none of it is named in what they type. */
@@ -20,7 +20,7 @@ let address: Record<string, string>;
 let home: string;
 let terminal: Terminal;
 beforeAll(async () => {
-  lab = await testLab('wizard', { hosts: 4 });
+  lab = await testLab('wizard', { hosts: 4, flags: WITH_PACKAGES });
   address = Object.fromEntries((await requireRecord(lab.name)).hosts.map((host) => [host.name, host.address]));
 });
 afterAll(() => lab.down());

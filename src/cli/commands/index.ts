@@ -537,6 +537,7 @@ export const commands: readonly CommandSpec[] = [
       { flags: '--vm [count]', description: 'so many of the hosts, the last ones, are virtual machines; without a number all' },
       { flags: '--from <label>', description: 'the hosts of a snapshot, as they were, with its cluster file and state directory' },
       { flags: '--release <name>', description: 'Debian release, one for each host; the last counts for the rest', many: true },
+      { flags: '--package <name>', description: 'a Debian package that all hosts have from the start', many: true },
       { flags: '--offline', description: 'hosts without a way out, as in an air-gapped hall' },
       { flags: '--user <name>', description: 'who logs in (default: root)' },
       { flags: '--sudo-password', description: 'sudo asks the user for the password in SLIPWAY_SUDO_PASSWORD', default: false },

@@ -1,4 +1,5 @@
 import { SlipwayError } from '../../base/errors.ts';
+import { quote } from '../../base/quote.ts';
 import { age, list, size } from '../../base/words.ts';
 import type { Handler } from './command.ts';
 import { exitCodes } from '../result/exit-code.ts';
@@ -25,10 +26,11 @@ export const up: Handler = async ({ options }, io) => {
     directory: String(options['directory']),
     ...(options['sudoPassword'] === true ? { sudoPassword: sudoPassword(io) } : {}),
     ...(options['release'] === undefined ? {} : { releases: options['release'] as string[] }),
+    ...(options['package'] === undefined ? {} : { packages: options['package'] as string[] }),
     onProgress: (text) => void io.stderr.write(`${text}\n`),
   });
   io.stdout.write(`${table(lab.hosts.map((host) => [host.name, host.address, host.release, kindOf(host)]))}\n`);
-  io.stderr.write(`Next: slipway apply -f ${lab.clusterFile}\n`);
+  io.stderr.write(`Next: slipway apply -f ${quote(lab.clusterFile)}\n`);
   return exitCodes.ok;
 };
 
@@ -37,6 +39,7 @@ const OF_HOSTS = {
   controlPlanes: '--control-planes',
   vm: '--vm',
   release: '--release',
+  package: '--package',
   offline: '--offline',
   user: '--user',
   sudoPassword: '--sudo-password',
