@@ -10,7 +10,7 @@ import { bundleBytes, bundleInvalid, checkEveryByte, memberRange, readContents, 
 import { isRead, makeCache, rememberRead } from './cache.ts';
 import { contentDigest } from './digest.ts';
 import { sha256OfFile, writeStream } from './files.ts';
-import { lockedIn } from './lock-file.ts';
+import { lockedIn } from './locked.ts';
 import { progressClock } from './progress.ts';
 import type { FetchOptions, Source } from './source.ts';
 import type { Store } from './store.ts';
@@ -86,7 +86,7 @@ export async function verifyOnce(
 
 /** Throws ARTIFACT_NOT_IN_BUNDLE (refused), for all that is missing at once. */
 export function requireInBundle({ artifacts }: Pick<Contents, 'artifacts'>, wanted: readonly Artefact[], path: string): void {
-  const missing = wanted.filter((artefact) => !lockedIn({ version: 1, artifacts }, artefact));
+  const missing = wanted.filter((artefact) => !lockedIn({ artifacts }, artefact));
   if (missing.length === 0) return;
   const words = ({ name, version, arch }: Omit<Artefact, 'files'>): string => `${name} ${version} ${arch}`;
   const architectures = new Set(artifacts.map(({ arch }) => arch));
@@ -112,7 +112,7 @@ export function bundleSource(path: string): Source {
   const entryOf = async (artefact: Artefact): Promise<LockedArtefact> => {
     const { artifacts } = await (contents ??= readContents(path));
     requireInBundle({ artifacts }, [artefact], path);
-    return lockedIn({ version: 1, artifacts }, artefact)!;
+    return lockedIn({ artifacts }, artefact)!;
   };
   return {
     async identify({ artefact }) {

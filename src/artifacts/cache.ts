@@ -22,7 +22,7 @@ export interface Cache {
   find(sha256: string): Promise<string | undefined>;
   /** Moves a file of the same file system in, and returns its sha256. */
   add(path: string): Promise<string>;
-  /** Has the file at `path`, from `find`, read again the next time it is asked for. */
+  /** Has the file at `path` read again the next time it is asked for. */
   forget(path: string): Promise<void>;
   lookUp(artefact: Artefact, identity: Identity): Promise<LockedArtefact | undefined>;
   record(locked: LockedArtefact, identity: Identity): Promise<void>;

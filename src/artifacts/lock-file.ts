@@ -4,6 +4,7 @@ import { SlipwayError, SlipwayErrors, messageOf } from '../base/errors.ts';
 import { unlessMissing } from '../base/files.ts';
 import { andMore } from '../base/words.ts';
 import { writeFileDurably } from './files.ts';
+import { lockedIn } from './locked.ts';
 import { lockSchema } from './schema.ts';
 import type { Artefact, Lock, LockedArtefact } from './types.ts';
 
@@ -78,13 +79,9 @@ export async function writeLock(path: string, lock: Lock): Promise<boolean> {
   }
 }
 
-export function lockedIn(lock: Lock, { name, version, arch }: Omit<Artefact, 'files'>): LockedArtefact | undefined {
-  return lock.artifacts.find((entry) => entry.name === name && entry.version === version && entry.arch === arch);
-}
-
 /** The lock with these entries added or replaced. */
 export function mergeLock(lock: Lock, entries: readonly LockedArtefact[]): Lock {
-  return { version: 1, artifacts: [...lock.artifacts.filter((old) => !entries.some((entry) => sameKey(entry, old))), ...entries] };
+  return { version: 1, artifacts: [...lock.artifacts.filter((old) => !lockedIn({ artifacts: entries }, old)), ...entries] };
 }
 
 /** Throws ARTIFACT_NOT_LOCKED (refused), for all that the lock does not know at once. */
@@ -134,10 +131,6 @@ function differencesOf(expected: Readonly<Record<string, string>>, got: Readonly
     .sort()
     .filter((name) => expected[name] !== got[name])
     .map((name) => `${name}: expected ${expected[name] ?? 'no such file'}, got ${got[name] ?? 'no such file'}`);
-}
-
-function sameKey(a: LockedArtefact, b: LockedArtefact): boolean {
-  return a.name === b.name && a.version === b.version && a.arch === b.arch;
 }
 
 function compare(a: string, b: string): number {

@@ -7,7 +7,8 @@ import { findArchive, makeArchive } from './archive.ts';
 import { closeToOthers, makeCache, openCache, sweep } from './cache.ts';
 import { contentDigest } from './digest.ts';
 import { cacheError } from './files.ts';
-import { checkAgainstLock, emptyLock, lockedIn, mergeLock, readLock, requireLocked, writeLock } from './lock-file.ts';
+import { checkAgainstLock, emptyLock, mergeLock, readLock, requireLocked, writeLock } from './lock-file.ts';
+import { lockedIn } from './locked.ts';
 import { withMutex } from './mutex.ts';
 import type { Fetched, Identity, Source, WaitOptions, Wanted } from './source.ts';
 import type { Archive, Artefact, Lock, LockedArtefact } from './types.ts';
@@ -49,6 +50,8 @@ export interface Store {
   path(locked: LockedArtefact, file: string): Promise<string>;
   /** The archive to send to a host: made once, then from the cache. Throws ARTIFACT_CACHE_CORRUPT, ARTIFACT_TOOL_MISSING (no zstd). */
   archive(locked: LockedArtefact, compression: Archive['compression'], options?: Pick<WaitOptions, 'signal'>): Promise<Archive>;
+  /** Has the archive at this path read when it is asked for next, and made anew if a disk has changed it behind its size and times. */
+  doubt(path: string): Promise<void>;
 }
 
 export function createStore({ cacheDirectory, source, lockPath, lockedOnly = false }: StoreOptions): Store {
@@ -116,6 +119,8 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
     }),
 
     path: guarded((locked: LockedArtefact, file: string) => pathOf(locked, file)),
+
+    doubt: guarded((path: string) => cache.forget(path)),
 
     archive: guarded(async (locked: LockedArtefact, compression: Archive['compression'], { signal }: Pick<WaitOptions, 'signal'> = {}) => {
       const key = JSON.stringify([locked.name, locked.version, locked.arch, locked.files, compression]);

@@ -248,6 +248,8 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
         silentMs: 1000 * (SILENCE + Math.max(...steps.map(patienceOf))),
         onLine: (line) => readReports(line, token).forEach(hear),
       });
+      for (const [index, { path }] of deliveries?.entries() ?? [])
+        if (is(steps[index]!.id, 'failed')) await options.materials.doubt?.(path);
       if (owed().length === 0 || (toldToStop && options.stop.aborted)) return;
       if (!toldToStop && (await isTakenOver(host))) throw lapsed(host);
       const message = toldToStop

@@ -7,6 +7,8 @@ export interface Materials {
   bytes(ref: string): Promise<Buffer | undefined>;
   /** The archive of an artefact as it is to be sent to this host. */
   archive(name: string, version: string, host: string): Promise<Delivery & { path: string }>;
+  /** Is told the path of an archive whose delivery has failed: the fault may be in the file. */
+  doubt?(path: string): Promise<void>;
   /** Asked when archives are about to be sent; undefined: hosts give each other nothing. */
   sharing?(): Promise<Sharing | undefined>;
 }

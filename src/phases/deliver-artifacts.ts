@@ -1,6 +1,7 @@
 import { declarations, nodeImages, versionsOn } from '../components/declare.ts';
 import { filesOf, versionOf } from '../artifacts/catalogue.ts';
 import { contentDigest } from '../artifacts/digest.ts';
+import { lockedIn } from '../artifacts/locked.ts';
 import { packageFile, packagesName, systemOf } from '../artifacts/package-names.ts';
 import type { Architecture, Artefact, LockedArtefact } from '../artifacts/types.ts';
 import { bug } from '../base/errors.ts';
@@ -149,10 +150,8 @@ export function artefactOf(context: Context, host: Host, name: string): Artefact
 export const artefactVersion = (context: Context, host: Host, name: string): string => versionOf(name, versionsOn(context, host));
 
 /** What is known of an artefact's bytes before it is fetched. */
-export const lockedOf = (context: Context, { name, version, arch }: Artefact): LockedArtefact | undefined =>
-  [...context.lock.artifacts, ...(context.packages ?? [])].find(
-    (entry) => entry.name === name && entry.version === version && entry.arch === arch,
-  );
+export const lockedOf = ({ lock, packages = [] }: Context, artefact: Artefact): LockedArtefact | undefined =>
+  lockedIn(lock, artefact) ?? lockedIn({ artifacts: packages }, artefact);
 
 export function lockedDigest(context: Context, host: Host, name: string): string | undefined {
   const locked = lockedOf(context, artefactOf(context, host, name));

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
-import { lockedIn, readLock } from '../artifacts/lock-file.ts';
+import { readLock } from '../artifacts/lock-file.ts';
+import { lockedIn } from '../artifacts/locked.ts';
 import { messageOf, SlipwayError } from '../base/errors.ts';
 import { andMore } from '../base/words.ts';
 import { tryReplacing } from '../base/writable.ts';

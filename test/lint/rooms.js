@@ -87,7 +87,7 @@ const pure = [
   /^src\/facts\/os\//,
   /^src\/facts\/facts\.ts$/,
   /^src\/pki\/(types|status|rotation)\.ts$/,
-  /^src\/artifacts\/(types|catalogue|digest|package-names|progress-text)\.ts$/,
+  /^src\/artifacts\/(types|catalogue|digest|locked|package-names|progress-text)\.ts$/,
 ];
 
 /** Gives what the program itself has in files: that is as fixed as its code. */

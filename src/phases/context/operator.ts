@@ -81,6 +81,7 @@ export function operator({ context, store, state }: OperatorOptions): { material
           : undefined,
       bytes: async (ref) =>
         ref === MANIFESTS_TEXT ? Buffer.from(context.manifests!.text) : (context.ownFiles?.get(ref) ?? bytesOf(ref, state)),
+      doubt: (path) => store.doubt(path),
       archive: async (name, version, host) => {
         const target = context.cluster.hosts.find((candidate) => candidate.name === host)!;
         const locked = fetched.get(key(artefactOf(context, target, name)));

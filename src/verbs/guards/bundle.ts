@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
-import { lockedIn, readLock } from '../../artifacts/lock-file.ts';
+import { readLock } from '../../artifacts/lock-file.ts';
+import { lockedIn } from '../../artifacts/locked.ts';
 import type { Artefact } from '../../artifacts/types.ts';
 import { list, several } from '../../base/words.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';

@@ -38,7 +38,7 @@ s_unpack() {
   [ "$s_checked" = "$7" ] || s_checked=$(nice openssl dgst -sha256 -r .archive 2>/dev/null || nice sha256sum .archive)
   [ "${s_checked%% *}" = "$7" ] || {
     echo "$4: the bytes that arrived are not the ones that were sent"
-    echo "should that happen again, delete the directory archives in the cache where Slipway runs (~/.cache/slipway): it is made anew"
+    echo "the next run checks its own copy of them, and makes a damaged one anew"
     exit 1
   }
   s_share .archive "$7"

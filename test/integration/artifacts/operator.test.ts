@@ -1,11 +1,15 @@
-import { readdir } from 'node:fs/promises';
+import { readdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { remember } from '../../../src/artifacts/cache.ts';
 import { createStore, type Store } from '../../../src/artifacts/store.ts';
 import type { LockedArtefact } from '../../../src/artifacts/types.ts';
+import { execute, type Outcome } from '../../../src/engine/execute.ts';
 import { operator } from '../../../src/phases/context/operator.ts';
 import { artefactOf } from '../../../src/phases/deliver-artifacts.ts';
 import type { State } from '../../../src/pki/state.ts';
+import { shellHost } from '../../helpers/shell-host.ts';
+import { stepOf } from '../../helpers/spelt.ts';
 import { contextOf } from '../../unit/phases/context.ts';
 import { scratch, textSource } from './fixture.ts';
 
@@ -56,4 +60,23 @@ describe('a machine without zstd', () => {
     process.env['PATH'] = directory;
     await expect(sentTo(['zstd'])('kubelet')).rejects.toMatchObject({ code: 'ARTIFACT_TOOL_MISSING' });
   });
+});
+
+test('an archive that has rotted in the cache fails one delivery, and is made anew for the next', async () => {
+  const host = shellHost('w-1', { root: directory, run: 'r' });
+  const action = { kind: 'artefact', name: 'kubelet', version: '1' } as const;
+  const step = stepOf({ id: 'w-1/kubelet', host: 'w-1', phase: 'p', summary: 'deliver', reason: 'missing', lane: 'delivery', action });
+  const newRun = () => operator({ context: { ...context, lock: { version: 1, artifacts } }, store, state: {} as State });
+  const deliver = (): Promise<Outcome> =>
+    execute(
+      { digest: '', phases: [], steps: [step] },
+      { ...newRun(), run: 'r', runner: async () => host, emit: () => {}, stop: new AbortController().signal, stopHost: () => {} },
+    );
+  const archive = await newRun().materials.archive('kubelet', '1', 'w-1');
+  await writeFile(archive.path, Buffer.alloc(archive.size));
+  // As a disk does it: size and times tell nothing.
+  await remember(archive.path);
+
+  expect((await deliver()).failures).toMatchObject([{ evidence: expect.stringContaining('not the ones that were sent') }]);
+  expect(await deliver()).toMatchObject({ done: 1, failures: [] });
 });

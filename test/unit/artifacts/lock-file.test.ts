@@ -1,6 +1,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { contentDigest, sumsText } from '../../../src/artifacts/digest.ts';
-import { checkAgainstLock, emptyLock, formatLock, lockedIn, mergeLock, parseLock } from '../../../src/artifacts/lock-file.ts';
+import { checkAgainstLock, emptyLock, formatLock, mergeLock, parseLock } from '../../../src/artifacts/lock-file.ts';
+import { lockedIn } from '../../../src/artifacts/locked.ts';
 import type { LockedArtefact } from '../../../src/artifacts/types.ts';
 
 const a = 'a'.repeat(64);

@@ -109,7 +109,7 @@ test('of bytes with another digest nothing stays', async () => {
   const host = shellHost('h', { root });
   expect(await deliver(host, { sha256: '0'.repeat(64) })).toContain(
     'the bytes that arrived are not the ones that were sent\n' +
-      'should that happen again, delete the directory archives in the cache where Slipway runs (~/.cache/slipway): it is made anew\n@t failed 0',
+      'the next run checks its own copy of them, and makes a damaged one anew\n@t failed 0',
   );
   expect(filesOn(host)).toEqual([]);
 });
