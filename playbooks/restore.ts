@@ -6,7 +6,7 @@ import { fetchArtifacts } from '../src/phases/fetch-artifacts.ts';
 import { issueCertificates } from '../src/phases/issue-certificates.ts';
 import { prepareHost } from '../src/phases/prepare-host.ts';
 import { discardKept, refuseWithoutRoom, restoreBackup, warnOfBegun, type SnapshotToRestore } from '../src/phases/restore-backup.ts';
-import { refuseRestore, restoreMember, type RestoreFrom } from '../src/phases/restore.ts';
+import { refuseRestore, restoreMember, warnOfUnstartedApi, type RestoreFrom } from '../src/phases/restore.ts';
 import { refuseUnsigned } from '../src/verbs/guards/unsigned.ts';
 import type { OpenCluster } from '../src/verbs/open/cluster.ts';
 import { apply } from './apply.ts';
@@ -14,7 +14,7 @@ import { apply } from './apply.ts';
 /** etcd lost most of its members for good: the one that is left goes on alone. */
 export const restore = (from: RestoreFrom, at: number): Playbook<Context, OpenCluster> => ({
   verb: 'restore',
-  checks: [(context) => refuseRestore(context, from)],
+  checks: [(context) => refuseRestore(context, from), warnOfUnstartedApi],
   phases: [restoreMember(at)],
   // The phase itself ends when the API answers, and more than that is not to be had of a cluster that has lost most of its control planes.
   verification: async () => {},

@@ -27,8 +27,8 @@ import {
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { FORGET_IDENTITY } from './foreign/units.ts';
 import { REGISTER, restartAfterRestore } from './nodes.ts';
-import { LOG_BYTES, restoredData, revisionAt, START_API } from './restore.ts';
-import { isLoaded } from './rollout/turn.ts';
+import { API_SERVER, LOG_BYTES, restoredData, revisionAt, START_API } from './restore.ts';
+import { hasUnit, isLoaded } from './rollout/turn.ts';
 import { installOn } from './steps/install.ts';
 import { tellAnew } from './steps/tell-anew.ts';
 
@@ -65,16 +65,16 @@ export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
     const name = prefixOf(snapshot) + snapshot.run;
     const lacking = lackingMembers(context, snapshot);
     // Those that the apply of an earlier run has begun to make are left to apply again: no node may know them yet.
-    const servers = begunWith(context, snapshot)?.fresh
-      ? []
-      : controlPlanes(cluster).filter((host) => isLoaded(context, host, 'kube-apiserver.service'));
+    const servers = begunWith(context, snapshot)?.fresh ? [] : controlPlanes(cluster).filter((host) => isLoaded(context, host, API_SERVER));
+    // Also one that runs behind a mask or without its file: it would serve what it remembers. That one is started by apply, which mends its unit.
+    const stopping = lacking.length === 0 ? [] : controlPlanes(cluster).filter((host) => hasUnit(context, host, API_SERVER));
     const step = (host: Host, slug: string): StepId => stepId(host.name, 'restore', slug);
     const script = (host: Host, slug: string, { summary, text, needs }: Work): Desired => ({
       ...{ id: step(host, slug), host: host.name, summary, needs },
       action: { kind: 'script', script: text, timeoutSeconds: 1800 },
     });
     const prepared = lacking.map((host) => step(host, 'data'));
-    const stopped = lacking.length === 0 ? [] : servers.map((host) => step(host, 'stop-api'));
+    const stopped = stopping.map((host) => step(host, 'stop-api'));
     const installations = members.flatMap((host) => installOn(context, host, etcd));
     const initial = members.map((host) => `${host.name}=${peerUrl(host)}`).join(',');
     return [
@@ -100,7 +100,7 @@ rm -f ${SENT}`,
           }),
         ];
       }),
-      ...(lacking.length === 0 ? [] : servers).map((host) =>
+      ...stopping.map((host) =>
         script(host, 'stop-api', {
           summary: 'stop its API server',
           text: `${restoredData(context, host)}\ns_stop_api\n${forgetCopies}`,

@@ -4,6 +4,7 @@ import { list, several, size } from '../base/words.ts';
 import { DATA, DEFRAG_SCRIPT, LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { BIN, controlPlanes, isControlPlane, isEtcdMember, KUBECTL } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
+import type { Emit } from '../engine/events.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
@@ -18,7 +19,7 @@ export interface RestoreFrom {
   othersAreGone: boolean;
 }
 
-const API_SERVER = 'kube-apiserver.service';
+export const API_SERVER = 'kube-apiserver.service';
 
 /** The one host of the plan becomes the only member of an etcd that has its data. `at`: when the run began, in ms since the epoch. */
 export const restoreMember = (at: number): Phase<Context> => ({
@@ -38,7 +39,7 @@ export const restoreMember = (at: number): Phase<Context> => ({
       const first = restored ? etcdSpace.plan(context) : [etcd];
       // Its clients: the API server beside it, and those that have no member of their own.
       const clients = controlPlanes(context.cluster).filter(
-        (one) => one === host || (!isEtcdMember(one) && isLoaded(context, one, API_SERVER)),
+        (one) => (one === host || !isEtcdMember(one)) && isLoaded(context, one, API_SERVER),
       );
       const api = clients
         .filter((client) => !(restored && stateOf(context, client).units[API_SERVER]?.active === 'active'))
@@ -89,6 +90,17 @@ export function restoredData(context: Context, host: Host): Shell {
     etcdutl: `${BIN}/etcdutl`,
     name: quote(host.name),
     peerUrl: quote(peerUrl(host)),
+  });
+}
+
+/** Without a quorum nothing mends a unit, so that etcd comes first. */
+export function warnOfUnstartedApi(context: Context, { emit }: { emit: Emit }): void {
+  const host = plannedHosts(context)[0]!;
+  if (!isControlPlane(host) || isLoaded(context, host, API_SERVER)) return;
+  emit({
+    code: 'warning',
+    message: `${API_SERVER} of ${host.name} is masked or has no file: etcd is restored, and the API stays away`,
+    hint: `slipway repair --limit ${host.name} brings it back afterwards`,
   });
 }
 

@@ -72,4 +72,17 @@ describe('a cluster that has changed since its backup', () => {
     expect(await has('since')).toBe(false);
     expect((await lab.on('cp-3', `${LOCAL_ETCDCTL} member list`)).split('\n')).toHaveLength(3);
   });
+
+  test('has no API server that remembers what is gone, though one ran behind a mask and one without its file', async () => {
+    await lab.kubectl('create configmap since');
+    await lab.on('cp-2', 'ln -sf /dev/null /etc/systemd/system/kube-apiserver.service && systemctl daemon-reload');
+    await lab.on('cp-3', 'rm /etc/systemd/system/kube-apiserver.service && systemctl daemon-reload');
+    const processes = (): Promise<string[]> => Promise.all(['cp-2', 'cp-3'].map((host) => lab.on(host, 'pidof kube-apiserver || :')));
+    expect(await processes()).not.toContain('');
+    expect(await killedAt(lab, restore, whenDone('cp-1/restore/serves'))).toBe('SIGKILL');
+    expect(await processes()).toEqual(['', '']);
+    await lab.ok(...restore);
+    expect(await processes()).not.toContain('');
+    expect(await has('since')).toBe(false);
+  });
 });

@@ -113,7 +113,7 @@ async function fromMember({ member: given, ...from }: { member: string; othersAr
     const nameOf = ({ named, name: written, address }: Host): string => (named ? written : (noted[address] ?? 'ITS-HOSTNAME'));
     return ending(session, { finish, options, io }, (took) =>
       done(took, [
-        `${given} is etcd’s only member, and the API answers. Next, one after the other:`,
+        `${given} is etcd’s only member. Next, one after the other:`,
         ...lost
           .filter(({ named }) => !named)
           .map((host) => `  write name: ${nameOf(host)} to the line of ${host.address} in ${options.file}`),

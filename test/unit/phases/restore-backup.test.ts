@@ -52,6 +52,14 @@ describe('a restore from a backup', () => {
     expect(stuck(steps)).toEqual([]);
   });
 
+  test('stops an API server that runs behind a mask, and leaves its start to apply', () => {
+    const context = saying({});
+    const state = context.states['w-1']!;
+    const units = { ...state.units, 'kube-apiserver.service': { ...state.units['kube-apiserver.service']!, loaded: false, masked: true } };
+    const steps = planOf({ ...context, states: { ...context.states, 'w-1': { ...state, units } } });
+    expect(steps.filter((id) => id.endsWith('api'))).toEqual([...onAll('restore/stop-api'), 'cp-1/restore/api', 'w-2/restore/api']);
+  });
+
   test('gives fresh hosts etcd, and leaves the rest to apply', () => {
     expect(planOf(members).filter((id) => id.startsWith(names[0]!))).toEqual(
       ['restore/data', 'restore/etcd', 'etcd/unit', 'restore/serves'].map((step) => `${names[0]}/${step}`),

@@ -6,14 +6,15 @@ import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
-import { refuseRestore } from '../../../src/phases/restore.ts';
+import { API_SERVER, refuseRestore, warnOfUnstartedApi } from '../../../src/phases/restore.ts';
 import { contextOf } from './context.ts';
 
 const playbook = restore({ othersAreGone: true }, Date.UTC(2026, 11, 1));
 const DATA = 'data\nsize 1000000';
 
 /** All three hosts are control planes with etcd; what each prints of its members, or that it cannot be read. */
-function lost(probes: Readonly<Record<string, string | undefined>>, free?: number): Context {
+function lost(probes: Readonly<Record<string, string | undefined>>, free?: number, loaded = true): Context {
+  const units = { [API_SERVER]: { loaded, enabled: true, active: 'activating', needsReload: false, restarts: 0, digest: undefined } };
   const context = contextOf('', (cluster) => ({
     ...cluster,
     hosts: cluster.hosts.map((host) => ({ ...host, roles: ['control-plane', 'etcd'] })),
@@ -24,7 +25,7 @@ function lost(probes: Readonly<Record<string, string | undefined>>, free?: numbe
     ...context,
     limit: ['cp-1'],
     facts: Object.fromEntries(there.map(([name]) => [name, { ...context.facts[name]!, disks: disk }])),
-    states: Object.fromEntries(there.map(([name, text]) => [name, { ...emptyState, probes: { [MEMBERS_PROBE.name]: text! } }])),
+    states: Object.fromEntries(there.map(([name, text]) => [name, { ...emptyState, units, probes: { [MEMBERS_PROBE.name]: text! } }])),
   };
 }
 
@@ -80,6 +81,14 @@ describe('a restore from one member', () => {
       { id: 'cp-1/etcd/space' },
       { id: 'cp-1/restore/api', needs: ['cp-1/etcd/space'] },
     ]);
+  });
+
+  test('leaves an API server that cannot be started to repair, and says so', () => {
+    const context = lost({ 'cp-1': DATA }, undefined, false);
+    expect(makePlan(playbook, context, context.states).steps.map(({ id }) => id)).toEqual(['cp-1/restore/etcd']);
+    const events: unknown[] = [];
+    for (const each of [context, lost({ 'cp-1': DATA })]) warnOfUnstartedApi(each, { emit: (event) => events.push(event) });
+    expect(events).toMatchObject([{ hint: 'slipway repair --limit cp-1 brings it back afterwards' }]);
   });
 
   test('is text that a POSIX shell can read', async () => {
