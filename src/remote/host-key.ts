@@ -160,7 +160,7 @@ function unknown(target: Target, question: HostKeyQuestion, problem: string | un
     evidence: problem && `known_hosts has an authority for it, and ${problem}`,
     hint:
       `Compare the fingerprint with the host's own (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub on its console), then record it: ` +
-      `ssh-keyscan ${port}${quote(target.address)}${renamed} >> ${target.knownHosts[0] ?? '~/.ssh/known_hosts'}`,
+      `ssh-keyscan ${port}${quote(target.address)}${renamed} >> ${target.knownHosts[0] === undefined ? '~/.ssh/known_hosts' : quote(target.knownHosts[0])}`,
   });
 }
 

@@ -2,6 +2,7 @@ import { createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import ssh2, { type ParsedKey, type SigningRequestOptions } from 'ssh2';
 import { isCode, messageOf, type SlipwayError } from '../base/errors.ts';
+import { quote } from '../base/quote.ts';
 import type { Asker } from './asker.ts';
 import { remoteError } from './errors.ts';
 import type { Target } from './target.ts';
@@ -98,7 +99,7 @@ async function decrypt(path: string, text: string, { target, asker }: KeyFileCon
   throw remoteError(target.name, 'KEY_PASSPHRASE_WRONG', {
     message: `the passphrase of ${path} is wrong`,
     where: { host: target.name, file: path },
-    hint: `Try it with: ssh-keygen -y -f ${path}`,
+    hint: `Try it with: ssh-keygen -y -f ${quote(path)}`,
   });
 }
 

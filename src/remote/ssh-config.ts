@@ -91,8 +91,8 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
   const configured = withKeys ? configuredKeys(config, usual, path) : [];
   const agentSocket = agentOf(one('identityagent'));
   const known = [
-    ...(one('userknownhostsfile')?.split(' ') ?? defaultKnownHosts()),
-    ...(one('globalknownhostsfile')?.split(' ') ?? ['/etc/ssh/ssh_known_hosts']),
+    ...(pathsIn(one('userknownhostsfile')) ?? defaultKnownHosts()),
+    ...(pathsIn(one('globalknownhostsfile')) ?? ['/etc/ssh/ssh_known_hosts']),
   ];
   const certificates = (config.get('certificatefile') ?? []).map(path);
   const hostKeyAlias = one('hostkeyalias');
@@ -277,4 +277,12 @@ function expandPath(text: string, tokens: Readonly<Record<string, string>>): str
 
 function configError(code: string, fields: TargetFields, text: { message: string; hint: string }): SlipwayError {
   return new SlipwayError(text.message, { code, category: 'usage', where: { host: fields.name ?? fields.address }, hint: text.hint });
+}
+
+/** `ssh -G` prints a list without the quotes that it had. A space is a part of a path, as of a home directory, unless another begins behind it or a file ends before it. */
+function pathsIn(printed: string | undefined): string[] | undefined {
+  return printed?.split(/ (?=[/~%$])/).flatMap((part) => {
+    const words = part.split(' ');
+    return existsSync(part) || !existsSync(words[0]!) || existsSync(`${words[0]!}/`) ? [part] : words;
+  });
 }

@@ -1,3 +1,4 @@
+import { quote } from '../../base/quote.ts';
 import { apply as applyTo } from '../../verbs/apply.ts';
 import { readSavedPlan } from '../../verbs/saved-plan.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
@@ -15,7 +16,7 @@ export const apply: Handler = async ({ args, options: given }, io) => {
   return withSession('apply', { options, io, reported: true }, async (session) => {
     const finish = await applyTo(session, { ...options, saved, accepted, confirm: confirmPlan(session, { options, io }) });
     const { file, limit } = options;
-    const also = file === 'cluster.yaml' ? '' : ` -f ${file}`;
+    const also = file === 'cluster.yaml' ? '' : ` -f ${quote(file)}`;
     // A part of the hosts need not have an API.
     const use =
       limit.length > 0

@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { isSlipwayError, SlipwayError } from '../../base/errors.ts';
+import { quote } from '../../base/quote.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { stateDirectory } from '../../pki/state.ts';
 import { aborted, back, personAt, type Back, type Live, type Person } from '../ask/person.ts';
@@ -250,7 +251,7 @@ async function finish(wizard: Wizard, { draft, blocked, person, next, confided }
   keptFor(wizard).forget();
   if (options.file === '-') return exitCodes.ok;
   say(`Wrote ${options.file}.`);
-  const named = options.file === 'cluster.yaml' ? '' : ` -f ${options.file}`;
+  const named = options.file === 'cluster.yaml' ? '' : ` -f ${quote(options.file)}`;
   const onward = `slipway plan${named} shows what would be done; slipway apply${named} does it`;
   if (blocked) say('What is named above as an error must be mended on the hosts before the installation can begin.');
   if (person !== undefined && next !== undefined) {

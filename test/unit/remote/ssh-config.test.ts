@@ -97,6 +97,11 @@ describe('ssh_config', () => {
     expect(await resolve(`Host cp-1\n  ${lines}`)).toMatchObject({ identityFiles });
   });
 
+  test('may name a known_hosts file with a space in its path', async () => {
+    const { knownHosts } = await resolve('UserKnownHostsFile "~/My Keys/kh" /tmp/kh2\nGlobalKnownHostsFile /dev/null kh3');
+    expect(knownHosts).toEqual([home('My Keys/kh'), '/tmp/kh2', '/dev/null', 'kh3']);
+  });
+
   test('that names only a usual key, which this machine does not have, leaves the other usual ones', async () => {
     expect(await resolve('IdentityFile ~/.ssh/id_ecdsa_sk')).toMatchObject({ identityFiles: [] });
   });
