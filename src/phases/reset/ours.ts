@@ -14,7 +14,7 @@ export function ours(context: Context, host: Host, kind: 'path' | 'package' | 'n
 }
 
 /** A step on each host that has something of ours. */
-export function resetting(slug: string, summary: string, script: (context: Context) => Shell): Phase<Context>['plan'] {
+export function resetting(slug: string, summary: string, script: (context: Context, host: Host) => Shell): Phase<Context>['plan'] {
   return (context) =>
     plannedHosts(context)
       .filter((host) => ours(context, host, 'path').length > 0)
@@ -22,6 +22,6 @@ export function resetting(slug: string, summary: string, script: (context: Conte
         id: resetStep(host, slug),
         host: host.name,
         summary,
-        action: { kind: 'script', script: script(context) },
+        action: { kind: 'script', script: script(context, host) },
       }));
 }

@@ -9,6 +9,7 @@ import { components } from '../../components/index.ts';
 import { BIN } from '../../components/topology.ts';
 import { ARTEFACT_NAMES } from '../../config/artefact-names.ts';
 import { GIVING, INCOMING, OPT, VAR } from '../../engine/state.ts';
+import type { Facts } from '../../facts/facts.ts';
 
 /**
  * What gives a host back, as shell text that works from the host's own record under /var/lib/slipway (`owned`: every path that we wrote or that
@@ -59,8 +60,8 @@ done`;
 const REMOVE = scriptOf('phases/reset/remove');
 
 /** Containers outlive their runtime. */
-export const endContainers = `${matches('s_is_mount', left('mounts', ' | '))}
-${REMOVE}${scriptOf('phases/pod-cgroups')}${scriptOf('phases/reset/end-containers', { OPT })}`;
+export const endContainers = (facts: Facts): Shell => `${matches('s_is_mount', left('mounts', ' | '))}
+${REMOVE}${scriptOf('phases/pod-cgroups')}${scriptOf('phases/reset/end-containers', { OPT, SOCKET: containerdPlace(facts).socket })}`;
 
 const RESTORE_SYSCTLS = scriptOf('phases/reset/restore-sysctls', { VAR });
 

@@ -13,6 +13,6 @@ export const stop: Phase<Context> = {
       // With the whole cluster, nobody is left whom an API server should warn.
       limit === undefined ? `${KILL_API_SERVER}${stopUnits}` : stopUnits,
     )(context),
-    ...resetting('containers', 'end all pods', () => endContainers)(context),
+    ...resetting('containers', 'end all pods', ({ facts }, host) => endContainers(facts[host.name]!))(context),
   ],
 };

@@ -105,8 +105,8 @@ function podTrial(context: Context, host: Host): Trial | undefined {
 const readiness = (what: string): string => `{{if eq .status "True"}}well{{else}}ill{{end}} ${what}{{"\\n"}}`;
 /** The kubelet tells of its node when it starts, and later when something changes, or every five minutes. */
 const NODE = `{{range .status.conditions}}{{if eq .type "Ready"}}${readiness('node')}told {{.lastHeartbeatTime}}{{"\\n"}}said {{.reason}}: {{printf "%.300q" .message}}{{"\\n"}}{{end}}{{end}}`;
-/** Pods that are neither ending nor have ended. */
-const PODS = `{{range .items}}{{$o := .metadata}}{{if not $o.deletionTimestamp}}{{if and (ne .status.phase "Succeeded") (ne .status.phase "Failed")}}{{range .status.conditions}}{{if eq .type "Ready"}}${readiness('pod {{$o.namespace}}/{{$o.name}} {{$o.uid}}')}{{end}}{{end}}{{end}}{{end}}{{end}}`;
+/** Pods that are neither ending nor have ended, and which of them wait for room to grow. */
+const PODS = `{{range .items}}{{$o := .metadata}}{{if not $o.deletionTimestamp}}{{if and (ne .status.phase "Succeeded") (ne .status.phase "Failed")}}{{range .status.conditions}}{{if eq .type "Ready"}}${readiness('pod {{$o.namespace}}/{{$o.name}} {{$o.uid}}')}{{else if eq .type "PodResizePending"}}well resizing {{$o.uid}}{{"\\n"}}{{end}}{{end}}{{end}}{{end}}{{end}}`;
 
 /** A shell function `s_seen`: what the API says of the node. A kubelet that has renewed its certificate has the current one in a place of its own. */
 function asking(context: Context, host: Host): string {

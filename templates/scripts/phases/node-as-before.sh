@@ -5,23 +5,27 @@
 s_not_yet() { printf '%s\n' "$1"; sleep 0.5; exit 1; }
 s_since=$(s_started kubelet.service)
 # A kubelet looks at its pods a second after it has told of its node, and ends for good those that it would not take now. The API hears of that when they have
-# ended, its log at once (kubernetes, pkg/kubelet: AddPod, and desiredStateOfWorldPopulator.Run). Where the log has no such words, a quarter of a minute does.
+# ended, its log at once (kubernetes, pkg/kubelet: AddPod, and desiredStateOfWorldPopulator.Run). Before 1.36 it says the same of a pod that cannot grow.
+s_log=
 if grep -q '^well pod ' "$BEFORE"; then
   s_log=$(journalctl -q --since "@$(stat -c %Y "$BEFORE")" "_SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID kubelet.service)" -o cat |
-    grep -F -e 'Pod admission denied' -e 'Finished populating initial' | grep -v 'operation.*resize') || :
-  case $s_log in
-    *'Finished populating'*) ;;
-    *) [ $(($(date +%s) - s_since)) -ge 15 ] || s_not_yet 'kubelet.service runs, and has not looked at its pods yet' ;;
-  esac
+    grep -F -e 'Pod admission denied' -e 'Finished populating initial' | grep -v -e 'operation.*resize' $(sed -n 's/^well resizing /-e /p' "$BEFORE")) || :
   s_lost=$(printf '%s\n' "$s_log" | grep -F -e "$(sed -n 's/^well pod .* //p' "$BEFORE")") &&
     { printf '%s\n' 'kubelet.service has turned away pods that were ready:' "$s_lost"; exit 99; }
 fi
 s_now=$(s_seen) || s_not_yet 'the API does not answer the node'
 s_of() { printf '%s\n' "$s_now" | sed -n "s/^$1 //p"; }
 if grep -qx 'well node' "$BEFORE"; then
-  [ "$(date -d "$(s_of told)" +%s)" -ge "$s_since" ] ||
-    s_not_yet 'kubelet.service runs, and has not told the API of its node since it was started'
+  s_told=$(date -d "$(s_of told)" +%s)
+  [ "$s_told" -ge "$s_since" ] || s_not_yet 'kubelet.service runs, and has not told the API of its node since it was started'
   [ -z "$(s_of ill | grep -x node)" ] || s_not_yet "the node was ready before, and is not: kubelet.service says $(s_of said)"
+  # It may tell every few seconds.
+  [ $((s_told - s_since)) -gt 60 ] || s_since=$s_told
 fi
+# Where the log does not say that it has looked, a quarter of a minute does.
+case $s_log in
+  *'Finished populating'*) ;;
+  *) ! grep -q '^well pod ' "$BEFORE" || [ $(($(date +%s) - s_since)) -ge 15 ] || s_not_yet 'kubelet.service runs, and has not looked at its pods yet' ;;
+esac
 s_ill=$(s_of 'ill pod' | while read -r s_pod s_uid; do ! grep -qFx "well pod $s_pod $s_uid" "$BEFORE" || echo "the pod $s_pod was ready before, and is not"; done)
 [ -z "$s_ill" ] || s_not_yet "$s_ill"

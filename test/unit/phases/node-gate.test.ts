@@ -93,9 +93,9 @@ describe('the gate of a node', () => {
   });
 
   test('is not passed before a kubelet that has just started has looked at its pods', async () => {
-    await says({ pods: { 'a/b': true } });
+    await says({ pods: { 'a/b': true }, told: '2026-12-17T12:00:30Z' });
     await run('before');
-    await stub('date', '[ "$1" = -d ] && exec /bin/date "$@"; /bin/date -d 2026-12-17T12:00:04Z "$@"');
+    await stub('date', '[ "$1" = -d ] && exec /bin/date "$@"; /bin/date -d 2026-12-17T12:00:31Z "$@"');
     expect(await run('condition')).toMatchObject({ exitCode: 1, stdout: 'kubelet.service runs, and has not looked at its pods yet' });
     await stub('journalctl', 'echo Finished populating initial desired state of world');
     expect(await run('condition')).toMatchObject({ exitCode: 0 });
@@ -108,6 +108,14 @@ describe('the gate of a node', () => {
     expect(await run('condition')).toMatchObject({ exitCode: 0 });
     await stub('journalctl', 'echo Pod admission denied podUID=uid');
     expect(await run('condition')).toMatchObject({ exitCode: 99, stdout: expect.stringContaining('has turned away pods that were ready') });
+  });
+
+  test('is passed with a pod that waited for room to grow, of which an older kubelet says the same', async () => {
+    await says({});
+    await writeFile(join(directory, 'pods'), 'well resizing uid\nwell pod a/b uid\n');
+    await run('before');
+    await stub('journalctl', 'echo Pod admission denied podUID=uid');
+    expect(await run('condition')).toMatchObject({ exitCode: 0 });
   });
 
   test('is not passed while the API does not answer', async () => {

@@ -1,11 +1,12 @@
 # Ends what is left of pods: containers outlive their runtime, with their processes, mounts, network namespaces and cgroups. `s_is_mount` tells whether a path is
-# where one of ours may be mounted, and is defined ahead of it, as are remove.sh and pod-cgroups.sh. OPT is where our programs are.
+# where one of ours may be mounted, and is defined ahead of it, as are remove.sh and pod-cgroups.sh. OPT is where our programs are, SOCKET that of our containerd.
 
 s_left() {
   find /proc -maxdepth 2 -name exe -lname "$OPT/*" -printf '%h\n' 2>/dev/null | sed 's|^/proc/||'
   # Shims of other runtimes (gVisor, Kata). Docker's are for another namespace of containerd, and those of a cluster in a container see other processes.
   find /proc -maxdepth 2 -name exe -lname '*/containerd-shim-*' -printf '%h\n' 2>/dev/null | while read -r s_p; do
-    if [ "$s_p/ns/pid" -ef /proc/self/ns/pid ] && grep -qszxF k8s.io "$s_p/cmdline"; then echo "${s_p#/proc/}"; fi
+    [ "$s_p/ns/pid" -ef /proc/self/ns/pid ] || continue
+    if grep -qszxF "$SOCKET" "$s_p/cmdline" && grep -qszxF k8s.io "$s_p/cmdline"; then echo "${s_p#/proc/}"; fi
   done
   s_in_pods
 }
