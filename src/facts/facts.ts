@@ -53,6 +53,8 @@ export interface Facts {
   routes: readonly { destination: string; via: string | undefined; device: string; source: string | undefined }[];
   /** For each address asked for: the way there, by `ip route get`. */
   routesTo: Readonly<Record<string, { device: string; source: string } | undefined>>;
+  /** Its addresses from which packets to pods would go by another table of routes than the main one. */
+  detours?: readonly { from: string; table: string }[] | undefined;
   swap: readonly { device: string; size: number }[];
   /**
    * What sets kernel parameters at boot in files that sort behind most others, and services that make swap without swap.target. `cloudInit`: it is still

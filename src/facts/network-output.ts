@@ -51,6 +51,13 @@ export function readRoute(line: string): { device: string; source: string } | un
   return { device, source };
 }
 
+/** Answers of `ip route get ADDRESS from OWN`: it names the table, unless that is the main one. */
+export const readDetours = (lines: readonly string[]): NonNullable<Facts['detours']> =>
+  lines.flatMap((line) => {
+    const [, from, table] = /^[\d.]+ from ([\d.]{7,15}) .*\btable ([\w.-]{1,64})\b/.exec(line) ?? [];
+    return from === undefined ? [] : [{ from, table: table! }];
+  });
+
 /** `ss -lntup`, or where ss is missing the lines of /proc/net/{tcp,udp}, each behind the file's name. */
 export function readSockets(lines: readonly string[]): Facts['listening'] {
   return lines.flatMap((line) => {

@@ -1,7 +1,7 @@
 import { SlipwayError } from '../base/errors.ts';
 import { BEHIND_STUB, RESOLV_CONF } from '../base/resolver.ts';
 import type { ClusterTraces, Facts } from './facts.ts';
-import { readAddresses, readAdmitted, readChains, readLinks, readRoute, readRoutes, readSockets } from './network-output.ts';
+import { readAddresses, readAdmitted, readChains, readDetours, readLinks, readRoute, readRoutes, readSockets } from './network-output.ts';
 import { address, hostnameOf, isInterfaceName, printable, wholeNumber, word } from './values.ts';
 
 // Maps: an object has a `constructor` for the host that says so.
@@ -75,6 +75,7 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
         return known === undefined ? [] : [[known, readRoute(way!)]];
       }),
     ),
+    ...(section('detours').length === 0 ? {} : { detours: readDetours(section('detours')) }),
     swap: section('swaps')
       .slice(1)
       .map((line) => {

@@ -2,7 +2,7 @@ import { sha256Of } from '../base/digest.ts';
 import { groupBy } from '../base/group.ts';
 import { DAY } from '../base/time.ts';
 import { count, list } from '../base/words.ts';
-import { declarations, type Declared } from '../components/declare.ts';
+import { asFarAsKnown, declarations, type Declared } from '../components/declare.ts';
 import type { Reference } from '../components/component.ts';
 import { isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -11,6 +11,7 @@ import { OPERATOR, type Desired } from '../engine/step.ts';
 import { answerTo, certificateStatus, specDigest } from '../pki/status.ts';
 import { nextSigner, rotatableName, signsElsewhere, sourcesOf, stageOf, type Rotatable, type Stage } from '../pki/rotation.ts';
 import { authorities as all, type Authority, type AuthorityRecord, type CertificateSpec, type Inventory } from '../pki/types.ts';
+import { leftCutOff } from '../view/cut-off.ts';
 import { identityEnds } from '../view/kubelet-identity.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
 import { issueStep, rewrittenStep, sharedStep } from './steps/step-ids.ts';
@@ -124,20 +125,25 @@ function authoritiesOf({ certificates = [], files = [], unit }: Declared['declar
 /** Units that are there with certificates or authorities that have ended: nobody believes them, whether or not they run. By host name. */
 export const endedUnits = oncePerContext((context): ReadonlyMap<string, readonly string[]> => {
   const { cluster, facts, inventory, now } = context;
-  const ended = new Set(Object.entries(inventory.certificates).flatMap(([key, { notAfter }]) => (notAfter <= now ? [key] : [])));
+  const isAnyDoubted = Object.values(inventory.certificates).some(({ notAfter, endedSha256 }) => notAfter <= now || endedSha256);
   const replaced: readonly string[] = all.filter((name) => replacesEnded(context, name));
   return new Map(
     cluster.hosts.flatMap((host) => {
       const state = stateOf(context, host);
       const identity = identityEnds(state);
-      if (facts[host.name] === undefined || (ended.size + replaced.length === 0 && (identity ?? Infinity) > now)) return [];
-      // What the kubelet has renewed by itself takes the place of what it was given.
-      const hasEnded = ({ name }: CertificateSpec): boolean =>
-        name === 'kubelet' && identity !== undefined ? identity <= now : ended.has(`${host.name}/${name}`);
-      const units = declarations(context, host).flatMap(({ declaration }) => {
+      const left = leftCutOff(state);
+      const isDoubted = isAnyDoubted || replaced.length + left.length > 0 || (identity ?? Infinity) <= now;
+      if (facts[host.name] === undefined || !isDoubted) return [];
+      const hasEnded = ({ name, certificatePath }: CertificateSpec): boolean => {
+        // What the kubelet has renewed by itself takes the place of what it was given.
+        if (name === 'kubelet' && identity !== undefined) return identity <= now;
+        const { notAfter = Infinity, endedSha256 } = inventory.certificates[`${host.name}/${name}`] ?? {};
+        return notAfter <= now || (endedSha256 !== undefined && state.files[certificatePath]?.sha256 === endedSha256);
+      };
+      const units = declarations(asFarAsKnown(context), host).flatMap(({ declaration }) => {
         const { unit, certificates = [] } = declaration;
         const isCutOff = certificates.some(hasEnded) || authoritiesOf(declaration).some((name) => replaced.includes(name));
-        return unit && state.units[unit.name]?.loaded && isCutOff ? [unit.name] : [];
+        return unit && state.units[unit.name]?.loaded && (isCutOff || left.includes(unit.name)) ? [unit.name] : [];
       });
       return units.length === 0 ? [] : [[host.name, units]];
     }),

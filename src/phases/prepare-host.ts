@@ -11,6 +11,7 @@ import { artefactNames, artefactVersion } from './deliver-artifacts.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { stopForeign } from './foreign/units.ts';
 import { recordIdentity, recordRotations } from './context/identity.ts';
+import { noteCutOff } from './revive.ts';
 import { install, stepsOf } from './steps/install.ts';
 
 export const prepareHost: Phase<Context> = {
@@ -19,6 +20,7 @@ export const prepareHost: Phase<Context> = {
   summary: 'Records what will be on the host, loads kernel modules and sets the kernel parameters that nodes need.',
   plan: (context) => [
     ...stopForeign(context),
+    ...plannedHosts(context).flatMap((host) => noteCutOff(context, host)),
     ...plannedHosts(context).flatMap((host) => [...record(context, host), ...modules(context, host), ...formerFiles(context, host)]),
     ...stepsOf(install(context, node)),
     ...recordIdentity(context),

@@ -2,10 +2,12 @@ import { sh } from '../base/quote.ts';
 import { serverComponents } from '../components/index.ts';
 import { kubeControllerManager } from '../components/kube-controller-manager.ts';
 import { kubelet } from '../components/kubelet.ts';
+import { loadUnits } from '../components/systemd.ts';
 import { controlPlanes } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import type { Desired } from '../engine/step.ts';
+import { stepId, type Desired } from '../engine/step.ts';
+import { leftCutOff, notingCutOff } from '../view/cut-off.ts';
 import { isOfAnotherSigner } from '../view/kubelet-identity.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { FORGET_IDENTITY } from './foreign/units.ts';
@@ -29,6 +31,9 @@ export const reviveNodes: Phase<Context> = {
   plan: (context) => revived(context, 'node'),
 };
 
+const PARTS = ['servers', 'node'] as const;
+type Part = (typeof PARTS)[number];
+
 const SERVERS = serverComponents.map(({ name }) => `${name}.service`);
 const KUBELET = 'kubelet.service';
 
@@ -41,17 +46,36 @@ const GETS_ON: Readonly<Record<string, readonly string[]>> = {
   'kube-apiserver.service': ['activating'],
 };
 
+const cutOff = (context: Context, host: Host, part: Part): string[] =>
+  (endedUnits(context).get(host.name) ?? []).filter(
+    (unit) =>
+      SERVERS.includes(unit) === (part === 'servers') && GETS_ON[unit]?.includes(stateOf(context, host).units[unit]!.active) !== true,
+  );
+
+/** Before certificates are written: from then on nothing else tells the next run what is to be restarted, should this one be interrupted. */
+export function noteCutOff(context: Context, host: Host): Desired[] {
+  const noted = leftCutOff(stateOf(context, host));
+  const units = PARTS.flatMap((part) => cutOff(context, host, part)).filter((unit) => !noted.includes(unit));
+  if (units.length === 0) return [];
+  return [
+    {
+      id: stepId(host.name, 'revive', 'note'),
+      host: host.name,
+      summary: `note what is to be restarted: ${units.join(', ')}`,
+      action: { kind: 'script', script: notingCutOff(units) },
+      onlyIfAny: PARTS.map((part) => revivedStep(host, part)),
+    },
+  ];
+}
+
 /**
  * Daemons read a new certificate by themselves, and go on with the connections that they have opened with the old one, for minutes. Nobody is served
  * meanwhile, so that nobody loses anything by a restart.
  */
-function revived(context: Context, part: 'servers' | 'node'): Desired[] {
+function revived(context: Context, part: Part): Desired[] {
   const observer = observerOf(context);
   return plannedHosts(context).flatMap((host): Desired[] => {
-    const ended = (endedUnits(context).get(host.name) ?? []).filter(
-      (unit) =>
-        SERVERS.includes(unit) === (part === 'servers') && GETS_ON[unit]?.includes(stateOf(context, host).units[unit]!.active) !== true,
-    );
+    const ended = cutOff(context, host, part);
     const isStale = part === 'node' && !ended.includes(KUBELET) && hasFormerIdentity(context, host);
     const units = isStale ? [...ended, KUBELET] : ended;
     if (units.length === 0) return [];
@@ -69,6 +93,7 @@ function revived(context: Context, part: 'servers' | 'node'): Desired[] {
           script: [
             sh`systemctl stop ${units}`,
             ...(units.includes(KUBELET) ? [FORGET_IDENTITY] : []),
+            loadUnits(...units),
             sh`systemctl start --no-block ${units}`,
           ].join('\n'),
         },

@@ -1,10 +1,11 @@
 import { sh } from '../base/quote.ts';
 import { components } from '../components/index.ts';
+import { loadUnits } from '../components/systemd.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { endedUnits } from './issue-certificates.ts';
-import { isAsRecorded } from './steps/drift.ts';
+import { isPending } from './steps/drift.ts';
 import { installOn } from './steps/install.ts';
 import { runsAgainStep } from './steps/step-ids.ts';
 import { isStopped, untilRunning } from './rollout/turn.ts';
@@ -18,12 +19,11 @@ export const startStopped: Phase<Context> = {
     plannedHosts(context).flatMap((host) =>
       installOn(context, host, ...components).flatMap(({ component, start }): Desired[] => {
         if (start === undefined || start.action.running === false) return [];
-        const { name } = start.action;
-        const { recorded, units } = stateOf(context, host);
+        const { name, path } = start.action;
+        const { units } = stateOf(context, host);
         // Without new certificates it would not come up: see revive.ts.
         if (endedUnits(context).get(host.name)?.includes(name)) return [];
-        const wasStarted = start.id in recorded && !isAsRecorded(context, start);
-        if (!wasStarted || !isStopped(context, host, name)) return [];
+        if (!isPending(context, start) || !isStopped(context, host, name)) return [];
         const again = stepId(host.name, component.name, 'start-again');
         return [
           {
@@ -31,7 +31,15 @@ export const startStopped: Phase<Context> = {
             host: host.name,
             summary: `start ${name}, which is ${units[name]!.active}, with the settings that it has`,
             drift: true,
-            action: { kind: 'script', script: sh`systemctl reset-failed ${name} 2>/dev/null || :\nsystemctl start --no-block ${name}` },
+            action: {
+              kind: 'script',
+              // An apply that did not get to its start has left files that go only with each other.
+              script: [
+                sh`[ ! -e ${path} ] || ` + loadUnits(name),
+                sh`systemctl reset-failed ${name} 2>/dev/null || :`,
+                sh`systemctl start --no-block ${name}`,
+              ].join('\n'),
+            },
           },
           {
             id: runsAgainStep(host, component),

@@ -36,6 +36,7 @@ const document = z.object({
       certificateSha256: sha256Hex,
       keySha256: sha256Hex,
       notAfter: time,
+      endedSha256: sha256Hex.optional(),
     }),
   ),
   secrets: z.record(z.string(), secret.extend({ other: secret.extend(other).optional() })),

@@ -488,13 +488,16 @@ export async function openState(directory: string, options: StateOptions): Promi
         ? await signedElsewhere(key, spec)
         : await issueCertificate(spec, await signerOf(spec.authority), { now: now(), earlier: endsEarlier(key) });
       const authorityGeneration = inventory.authorities[spec.authority]!.generation;
+      const former = inventory.certificates[key];
+      const endedSha256 = former && (former.notAfter <= now() ? former.certificateSha256 : former.endedSha256);
       const issued = {
         spec: specDigest(spec, authorityGeneration),
         issuedFor: specFields(spec, authorityGeneration),
-        generation: (inventory.certificates[key]?.generation ?? 0) + 1,
+        generation: (former?.generation ?? 0) + 1,
         certificateSha256: sha256Of(pair.certificatePem),
         keySha256: sha256Of(pair.keyPem),
         notAfter: pair.notAfter,
+        ...(endedSha256 && { endedSha256 }),
       };
       noteCertificate(key, issued);
       fresh.set(key, pair);

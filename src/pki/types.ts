@@ -32,6 +32,8 @@ export interface Issued {
   keySha256: string;
   /** Milliseconds since 1970. */
   notAfter: number;
+  /** sha256 of the last certificate before it that had ended when it was replaced: after an interruption the host may have that one still. */
+  endedSha256?: string;
 }
 
 /** The certificate of an authority, and its key. */

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { appendFile, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { KUBELET_IDENTITY } from '../../src/components/kubelet.ts';
 import { KUBECTL, PKI } from '../../src/components/topology.ts';
@@ -11,7 +11,8 @@ import { killedAt } from '../helpers/apply.ts';
 import { company } from '../helpers/company.ts';
 import { KEYS } from '../helpers/encryption-keys.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
-import { losePower, slipwayIn, testLab, type TestLab } from '../helpers/lab.ts';
+import { losePower, testLab, type TestLab } from '../helpers/lab.ts';
+import { issuedAgo } from '../helpers/old-certificates.ts';
 
 const hosts = ['cp-1', 'cp-2', 'cp-3', 'w-1'];
 /** When every unit of ours was started, a line for each: systemd has no order for those that a pattern finds. */
@@ -43,20 +44,9 @@ describe('the certificates of a cluster', () => {
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
   });
 
-  /** All hosts have certificates from an operator whose clock is so many days behind, and kubelets nothing that they have renewed since. */
-  async function issuedAgo(days: number): Promise<void> {
-    const past = `data:text/javascript,${encodeURIComponent(`const now = Date.now; Date.now = () => now() - ${days} * 864e5;`)}`;
-    await slipwayIn(lab.directory, ['certs', 'renew', '--yes', '--skip-check', 'clock'], { env: { NODE_OPTIONS: `--import=${past}` } });
-    // As a kubelet keeps it: it replaces nothing but a link.
-    const kept = KUBELET_IDENTITY.replace('current', `of-${days}-days`);
-    await lab.everywhere(
-      `mkdir -p ${dirname(kept)} && cat ${PKI}/kubelet.crt ${PKI}/kubelet.key >${kept} && ln -sf ${kept} ${KUBELET_IDENTITY}`,
-    );
-  }
-
   test('that end in a few days are renewed by apply without a restart, and those of kubelets by themselves', async () => {
     // A year less up to thirty days: the first has a day left.
-    await issuedAgo(334);
+    await issuedAgo(lab, 334);
     expect((await lab.slipway('certs', 'status')).exitCode).toBe(2);
     const lasts = `openssl x509 -noout -checkend ${200 * 86_400} -in ${KUBELET_IDENTITY}`;
     await lab.everywhere(`! ${lasts} && systemctl restart kubelet && timeout 120 sh -c 'until ${lasts}; do sleep 1; done'`);
@@ -69,7 +59,7 @@ describe('the certificates of a cluster', () => {
   });
 
   test('that have all ended while it was switched off are renewed, and it is back', async () => {
-    await issuedAgo(366);
+    await issuedAgo(lab, 366);
     await losePower(lab, ...hosts);
     const { stdout } = await lab.slipway('certs', 'status', '-o', 'json');
     const { certificates } = JSON.parse(stdout) as { certificates: { host: string; days: number }[] };

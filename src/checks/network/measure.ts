@@ -18,8 +18,8 @@ const patience = { ready: 10_000, sending: 20_000, arriving: 500, ending: 5_000 
 
 /** Bytes: what tells a port that lets datagrams pass. */
 const SMALL = 100;
-/** What lines commonly carry: DSL, tunnels, clouds, other overlays. The least is what pods' software counts on. */
-const LADDER = [1492, 1476, 1460, 1450, 1420, 1400, 1350, 1300, 1280];
+/** What lines commonly carry: Ethernet, DSL, tunnels, clouds, other overlays. The least is what pods' software counts on. */
+const LADDER = [1500, 1492, 1476, 1460, 1450, 1420, 1400, 1350, 1300, 1280];
 
 /** One thing that is tried. */
 interface Probe {

@@ -1,5 +1,5 @@
 import { groupBy } from '../../base/group.ts';
-import type { Facts } from '../../facts/facts.ts';
+import { interfaceWith, type Facts } from '../../facts/facts.ts';
 import { finding, list, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
 /** Numbers that firmware prints when it has none of its own. */
@@ -43,10 +43,12 @@ export const identity: PreflightCheck = {
   },
 };
 
+const LOOPBACK_MAC = '00:00:00:00:00:00';
+
 function macs(context: PreflightContext): PreflightFinding[] {
   const privateAddresses = new Map(context.cluster.hosts.map((host) => [host.name, host.privateAddress]));
   const mac = (facts: Facts, name: string): string | undefined =>
-    facts.interfaces.find(({ addresses }) => addresses.some(({ address }) => address === privateAddresses.get(name)))?.mac || undefined;
+    interfaceWith(facts, privateAddresses.get(name))?.mac.replace(LOOPBACK_MAC, '') || undefined;
   return groups(context, mac).map((names) =>
     finding('error', names, {
       what: `the interfaces with their private addresses have the same MAC address, ${mac(context.hosts[names[0]!]!, names[0]!)!}`,

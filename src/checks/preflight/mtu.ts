@@ -1,10 +1,15 @@
 import { isNode } from '../../components/topology.ts';
 import { interfaceWith, type Facts } from '../../facts/facts.ts';
-import type { Host } from '../../config/cluster.ts';
+import type { Cluster, Host } from '../../config/cluster.ts';
+import { takesMtu } from '../../config/rules/network.ts';
 import { finding, list, type PreflightCheck } from './preflight.ts';
 
 /** Bytes that each backend puts around a packet (IPv4 outside). */
 export const overhead = { vxlan: 50, wireguard: 60, udp: 28, 'host-gw': 0 } as const;
+
+/** The other way out where the network carries only so many bytes, if the backend has it. */
+export const orSetMtu = ({ network: { flannel } }: Cluster, carried: number): string =>
+  takesMtu(flannel) ? `, or set network.flannel.mtu to ${carried - overhead[flannel.backend]}` : '';
 
 /** The smallest MTU that IPv6 allows, and that pods' software can count on. */
 const smallest = 1280;
@@ -32,7 +37,7 @@ export const mtu: PreflightCheck = {
               seen.map(({ name }) => name),
               {
                 what: `the MTU of their interfaces differs: ${list(values.map((value) => `${value} on ${list(seen.filter((one) => one.mtu === value).map(({ name }) => name))}`))}`,
-                hint: `Make it the same, or set network.flannel.mtu to ${values[0]! - overhead[backend]}: large packets between those nodes are lost otherwise.`,
+                hint: `Make it the same${orSetMtu(cluster, values[0]!)}: large packets between those nodes are lost otherwise.`,
               },
             ),
           ];

@@ -1,6 +1,6 @@
 import { apiServiceAddress, isOfPodNetwork, isNode } from '../../components/topology.ts';
 import { contains, overlaps, parseNetwork } from '../../config/addresses.ts';
-import type { Cluster } from '../../config/cluster.ts';
+import type { Cluster, Host } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { finding, isOurs, perHost, type PreflightCheck, type PreflightFinding } from './preflight.ts';
 
@@ -15,6 +15,7 @@ export const networks: PreflightCheck = {
       ...collisions({ field: 'network.podCidr', cidr: podCidr, host: host.name, facts, nodes }),
       ...collisions({ field: 'network.serviceCidr', cidr: serviceCidr, host: host.name, facts, nodes }),
       isNode(host) ? withoutWay(host.name, { cluster: context.cluster, facts }) : undefined,
+      isNode(host) ? detour(host, { podCidr, facts }) : undefined,
     ]);
   },
 };
@@ -26,6 +27,18 @@ function withoutWay(host: string, { cluster, facts }: { cluster: Cluster; facts:
   return finding(isOurs(facts) ? 'warning' : 'error', host, {
     what: `it has no default route, without which it reaches no Service (network.serviceCidr ${cluster.network.serviceCidr})`,
     hint: 'Any will do, also one that leads nowhere: ip route add default dev INTERFACE metric 4000, and the same in its network configuration.',
+  });
+}
+
+/** The routes to pods are in the main table alone. */
+function detour({ name, privateAddress }: Host, { podCidr, facts }: { podCidr: string; facts: Facts }): PreflightFinding | undefined {
+  const found = facts.detours?.find(({ from }) => from === privateAddress);
+  if (found === undefined) return undefined;
+  // Without a default route the main table may have been asked first, and have no answer until there are pods.
+  const isSure = !isOurs(facts) && facts.routes.some(({ destination }) => destination === 'default');
+  return finding(isSure ? 'error' : 'warning', name, {
+    what: `a rule sends what comes from ${found.from} by the routes of table ${found.table}: pods would get no answers from their node`,
+    hint: `Put a rule before it: ip rule add to ${podCidr} lookup main pref 1, and the same in its network configuration.`,
   });
 }
 

@@ -29,6 +29,11 @@ function own({ name, privateAddress }: Host, facts: Facts): PreflightFinding | u
       hint,
     });
   if (present.includes(privateAddress)) return undefined;
+  if (interfaceWith(facts, privateAddress) !== undefined)
+    return finding('error', name, {
+      what: `its private address ${privateAddress} is on lo alone, by which no pod network can be led`,
+      hint: 'Give it to the interface that leads to the other hosts, or set privateAddress in the cluster file to an address of that.',
+    });
   return finding('error', name, {
     what: `its private address ${privateAddress} is on none of its interfaces (it may be translated on the way)`,
     hint,
@@ -48,6 +53,11 @@ function device({ cluster }: PreflightContext, host: Host, facts: Facts): Prefli
     return finding('error', host.name, {
       what: `its interface ${host.interface} is down`,
       hint: `Run ip link set ${host.interface} up, or set interface in the cluster file to one of: ${others}.`,
+    });
+  if (isNode(host) && !device.addresses.some(({ address }) => isIPv4(address)))
+    return finding('error', host.name, {
+      what: `its interface ${host.interface} has no IPv4 address, without which flanneld does not start`,
+      hint: `Give it one, the private one for instance: ip address add ${host.privateAddress!}/32 dev ${host.interface}, and the same in its network configuration.`,
     });
   const nodes = new Set(cluster.hosts.flatMap((other) => (other !== host && isNode(other) ? [other.privateAddress] : [])));
   const taken = Object.entries(facts.routesTo).flatMap(([address, way]) => (nodes.has(address) ? [way?.device] : []));

@@ -1,5 +1,5 @@
 import { fold, type Bundle } from '../network/fold.ts';
-import { mtuOf, overhead } from './mtu.ts';
+import { mtuOf, orSetMtu } from './mtu.ts';
 import { finding, list, several, type PreflightCheck } from './preflight.ts';
 
 /** What was tried with packets that must not be cut up: a smaller line between two hosts lets small packets pass, and large ones vanish. */
@@ -8,9 +8,8 @@ export const pathMtu: PreflightCheck = {
   title: 'Packets as large as pods will send them pass between the hosts',
   run({ network, cluster, hosts }) {
     if (network === undefined) return [];
-    const { backend } = cluster.network.flannel;
     const short = network.sizes.filter(({ needed, passed }) => passed < needed);
-    const enough = Math.min(...short.map(({ passed }) => passed)) - overhead[backend];
+    const carried = Math.min(...short.map(({ passed }) => passed));
     const interfaces = (names: readonly string[]): string => {
       const seen = new Map<number, string[]>();
       for (const host of cluster.hosts.filter(({ name }) => names.includes(name))) {
@@ -25,7 +24,7 @@ export const pathMtu: PreflightCheck = {
           const [needed, passed] = JSON.parse(one) as [number, number];
           return finding('warning', [], {
             what: `packets of ${needed} bytes do not pass ${way({ from, to, both })}, ${passed} do; the MTU of their interfaces is ${interfaces([...from, ...to])}`,
-            hint: `Give the interfaces and the network between them the same MTU, or set network.flannel.mtu to ${enough}: large packets between pods of those nodes are lost otherwise.`,
+            hint: `Give the interfaces and the network between them the same MTU${orSetMtu(cluster, carried)}: large packets between pods of those nodes are lost otherwise.`,
           });
         }),
     );

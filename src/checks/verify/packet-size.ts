@@ -1,5 +1,6 @@
 import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
+import { takesMtu } from '../../config/rules/network.ts';
 import { failing, list, notTried, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
 /** A network between the hosts that carries less than it says lets small packets pass, and every real transfer hang. */
@@ -17,12 +18,14 @@ export const packetSize: VerifyCheck = {
       trial.calls[from]!.filter((call) => call.kind === 'large' && small(from, call.to)).map((call) => ({ from, ...call })),
     );
     if (pairs.length === 0) return notTried('no pod reaches another');
+    const { flannel } = cluster.network;
+    const otherwise = takesMtu(flannel) ? `, or set network.flannel.mtu${flannel.mtu ? ` (now ${flannel.mtu})` : ''}` : '';
     const findings: VerifyFinding[] = nodes.flatMap((from) => {
       const lost = pairs.filter((call) => call.from === from && !call.ok);
       if (lost.length === 0) return [];
       return [
         failing(from, `small packets reach ${list(lost.map(({ to }) => `the pod on ${nodeOf(to)}`))}, large ones do not`, {
-          hint: `the network between the hosts carries smaller packets than their interfaces say: give the interfaces the right MTU, or set network.flannel.mtu${cluster.network.flannel.mtu ? ` (now ${cluster.network.flannel.mtu})` : ''}`,
+          hint: `the network between the hosts carries smaller packets than their interfaces say: give the interfaces the right MTU${otherwise}`,
           evidence: lost
             .slice(0, 3)
             .map(({ to, answer }) => `${from} to ${nodeOf(to)}: ${answer}`)

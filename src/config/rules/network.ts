@@ -174,10 +174,13 @@ const capacity: Rule = {
   },
 };
 
+/** Whether `network.flannel.mtu` can be set with this backend. */
+export const takesMtu = ({ backend }: Cluster['network']['flannel']): boolean => backend !== 'host-gw' && backend !== 'udp';
+
 const mtuFitsBackend: Rule = {
   needs: ['network.flannel.backend'],
   check: ({ network: { flannel } }) =>
-    flannel.mtu !== undefined && (flannel.backend === 'host-gw' || flannel.backend === 'udp')
+    flannel.mtu !== undefined && !takesMtu(flannel)
       ? [
           {
             path: at('flannel', 'mtu'),

@@ -10,6 +10,7 @@ import { ETCD_USER } from '../../components/etcd.ts';
 import { components } from '../../components/index.ts';
 import { sysctls } from '../../components/node.ts';
 import { apiServiceAddress, BIN, controlPlanes, isServer } from '../../components/topology.ts';
+import { nthAddress } from '../../config/addresses.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import type { Emit, EngineEvent } from '../../engine/events.ts';
 import { HOLDER_PROBE, stampScript } from '../../engine/lock.ts';
@@ -26,6 +27,7 @@ import { CNI_PLUGINS, MIRRORS_PROBE } from '../../components/containerd.ts';
 import { ownedRoots } from '../steps/install.ts';
 import { identityFiles, STAGES_PROBE } from './identity.ts';
 import { STATE_COPY_PROBE } from '../../view/backups.ts';
+import { CUT_OFF_PROBE } from '../../view/cut-off.ts';
 import { DAEMON_FILES_PROBE } from '../../view/daemon-files.ts';
 import { DNS_CACHE_PODS_PROBE } from '../../view/dns-cache-pods.ts';
 import { LOOSE_PODS_PROBE } from '../../view/loose-pods.ts';
@@ -310,7 +312,7 @@ async function readHost(host: Host, { cluster, runner }: GatherOptions): Promise
     .concat(apiServiceAddress(cluster));
   const remote = await runner(host);
   let clock = Date.now();
-  const first = `${factsScript({ peers })}\necho '${FACTS_END}'`;
+  const first = `${factsScript({ peers, pod: nthAddress(cluster.network.podCidr, 2) })}\necho '${FACTS_END}'`;
   // The stamp is taken first: it must not vouch for what another run does while the host is read.
   const script = [`s_stamp=$(${stampScript})`, inspectScript(inspectRequest, first), `echo '${STATE_END}'`, 'echo "$s_stamp"'].join('\n');
   const result = await remote.run(script, {
@@ -363,6 +365,7 @@ const inspectRequest: InspectRequest = {
     BACKUP_PROBE,
     STATE_COPY_PROBE,
     CERTIFICATES_PROBE,
+    CUT_OFF_PROBE,
     MIRRORS_PROBE,
     DNS_CACHE_PODS_PROBE,
     DAEMON_FILES_PROBE,

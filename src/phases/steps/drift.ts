@@ -40,6 +40,10 @@ export function isAsRecorded({ states }: Context, step: Desired): boolean {
   return recorded !== undefined && (recorded === wantedDigest(step) || recorded === wantedDigest({ action: step.action }));
 }
 
+/** Whether a step was done once, and wants something else since. */
+export const isPending = (context: Context, step: Desired): boolean =>
+  context.states[step.host]?.recorded[step.id] !== undefined && !isAsRecorded(context, step);
+
 /** It comes with a component that the host never had, or is a directory for files that were never written. */
 function isForWhatIsNew(context: Context, { id, host: name, action }: Desired): boolean {
   const host = context.cluster.hosts.find((one) => one.name === name)!;

@@ -1,7 +1,7 @@
 # Prints everything that is known of a host before anything is planned, as sections of raw lines between `@facts begin` and `@facts end`; tools may be
 # missing. It does not exit, read standard input or change the host, and no line of it waits for the network. It is run in a subshell of its own.
 #
-# PEERS are the addresses of other hosts and of a Service, to learn the way to each.
+# PEERS are the addresses of other hosts and of a Service, to learn the way to each. POD is one of the pod network, or empty.
 
 # Directories whose file systems will hold what we install and what Kubernetes writes. They and some above decide by their mount points.
 f_directories='/ /opt /var/lib /var/lib/etcd /var/lib/containerd /var/lib/slipway-containerd /var/lib/kubelet /var/log'
@@ -60,13 +60,14 @@ f_has systemctl && f_say systemd "$(systemctl --version)"
 f_iptables=
 f_has iptables && f_iptables=$(iptables -V) && f_say iptables "$f_iptables"
 [ -e /sys/fs/cgroup/cgroup.controllers ] && f_say cgroup 2
-# By the control groups of pods, which nobody edits; before there are any, by the kubelet's file.
+# By the control groups of pods, which nobody edits; where there are none, or of both drivers, by the kubelet's file.
 if [ -e /var/lib/slipway/owned ]; then
   f_v=
   for f_p in /sys/fs/cgroup /sys/fs/cgroup/pids; do
     [ -d $f_p/kubepods ] && f_v="$f_v cgroupfs"
     [ -d $f_p/kubepods.slice ] && f_v="$f_v systemd"
   done
+  case $f_v in ' cgroupfs' | ' systemd') ;; *) f_v= ;; esac
   f_say driver "${f_v:-$(sed -n 's/^cgroupDriver: "\(.*\)"$/\1/p' /var/lib/kubelet/config.yaml)}"
 fi
 # A sudo that records what it is sent passes it on through a pipe of its own.
@@ -126,6 +127,14 @@ ip -4 route show
 f_way() { printf 'to %s ' "$1"; ip route get "$1" || echo; }
 f_section ways
 for f_p in $PEERS; do f_way "$f_p"; done
+# The ways to a pod from each of its addresses, where it has rules beside the kernel's three. One like wg-quick's lets the routes of the main table go first.
+f_section detours
+f_v=$(ip -4 rule show)
+case $f_v in
+  *suppress_prefixlength*) ;;
+  *from*from*from*from*)
+    [ -z "$POD" ] || ip -4 -o addr show scope global | awk -v pod="$POD" '$2 != "kube-ipvs0" && ++n <= 64 { sub("/.*", "", $4); print "route get", pod, "from", $4 }' | ip -force -batch - ;;
+esac
 
 f_section features
 f_d=/lib/modules/$f_kernel

@@ -373,7 +373,7 @@ describe('what other hosts print', () => {
   test.each([
     ['cgroup 2', 'systemd'],
     ['cgroup 2\ndriver  cgroupfs', 'cgroupfs'],
-    ['cgroup 2\ndriver  cgroupfs systemd', 'systemd'],
+    ['cgroup 2\ndriver other', 'systemd'],
     ['driver systemd', 'systemd'],
     ['', 'cgroupfs'],
   ])('with %j, control groups of pods are made by %s', (values, driver) => {
@@ -386,6 +386,12 @@ describe('what other hosts print', () => {
     ['table inet mine {\n\tchain out {\n\t\ttype filter hook output priority 0; policy drop;', ['output']],
   ])('chains that drop what is sent: %j', (chains, hooks) => {
     expect(parse({ chains }).firewall.dropChains!.map(({ hook }) => hook)).toEqual(hooks);
+  });
+
+  test('ways to a pod by another table than the main one', () => {
+    const detours =
+      '10.244.0.2 from 10.0.1.5 via 10.0.1.1 dev eth1 table 101 uid 0\n    cache\n10.244.0.2 from 10.0.0.5 via 10.0.0.1 dev eth0 uid 0';
+    expect(parse({ detours }).detours).toEqual([{ from: '10.0.1.5', table: '101' }]);
   });
 
   test('whom a host admits is networks and ports, and nothing else', () => {

@@ -1,11 +1,14 @@
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { renew } from '../../../playbooks/renew.ts';
+import { loadUnits } from '../../../src/components/systemd.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
+import { warnOfFormerCertificates } from '../../../src/phases/former-certificates.ts';
 import { createAuthority } from '../../../src/pki/authorities.ts';
 import { namedCertificates } from '../../../src/verbs/certificates.ts';
+import { CUT_OFF_PROBE } from '../../../src/view/cut-off.ts';
 import { IDENTITY_PROBE } from '../../../src/view/kubelet-identity.ts';
 import { contextOf, stuck } from './context.ts';
 import { installed } from './installed.ts';
@@ -39,6 +42,20 @@ describe('a renewal', () => {
   test('restarts kubelets that would go on showing the former serving certificate', () => {
     const { context } = installed(contextOf('  kubernetes: { version: 1.35.12 }'));
     expect(restarts(planned(context, ['kubelet-server']))).toEqual(['cp-1/kubelet/unit', 'w-1/kubelet/unit', 'w-2/kubelet/unit']);
+  });
+
+  test('names those of them that are left to apply', () => {
+    const etcd = '  network: { flannel: { store: etcd } }';
+    const { context, states } = installed(contextOf(etcd));
+    const changed = { ...installed(contextOf(`${etcd}\n  components: { flanneld: { args: { v: 3 } } }`)).context, states };
+    const warnings = (of: Context, name: string): unknown[] => {
+      const events: unknown[] = [];
+      warnOfFormerCertificates({ ...of, renewing: namedCertificates(of, [name]) }, { emit: (event) => events.push(event) });
+      return events;
+    };
+    expect(restarts(planned(changed, ['w-1/flannel-etcd']))).toEqual([]);
+    expect(warnings(changed, 'w-1/flannel-etcd')).toMatchObject([{ message: expect.stringMatching(/: flanneld.service on w-1$/) }]);
+    expect([...warnings(changed, 'kube-proxy'), ...warnings(context, 'flannel-etcd')]).toEqual([]);
   });
 
   test('of one certificate of one host does nothing else, and leaves other settings to apply', () => {
@@ -92,10 +109,39 @@ describe('certificates that have all ended', () => {
     const steps = makePlan(apply, { ...context, states }, states).steps;
     expect(steps.map(({ id, action }) => [id, 'script' in action && action.script])).toEqual([
       [
+        'w-1/revive/note',
+        'mkdir -p /run/slipway/cut-off\nfor s_unit in kubelet.service; do systemctl show -P InvocationID "$s_unit" >/run/slipway/cut-off/"$s_unit"; done',
+      ],
+      [
         'w-1/revive/node',
-        'systemctl stop kubelet.service\nrm -f /var/lib/kubelet/pki/kubelet-client-*.pem\nsystemctl start --no-block kubelet.service',
+        `systemctl stop kubelet.service\nrm -f /var/lib/kubelet/pki/kubelet-client-*.pem\n${loadUnits('kubelet.service')}\nsystemctl start --no-block kubelet.service`,
       ],
       ['w-1/ready/units', false],
     ]);
+  });
+});
+
+describe('a renewal of ended certificates that was interrupted', () => {
+  const { context } = installed(contextOf());
+  const revivedBy = (changed: Partial<Context>): string[] =>
+    makePlan(apply, { ...context, ...changed }, changed.states ?? context.states)
+      .steps.filter(({ phase }) => phase.startsWith('revive'))
+      .map(({ host, summary }) => summary.replace(/.*:/, host));
+
+  test('restarts what has not got its new one, and nothing that has', () => {
+    const certificates = { ...context.inventory.certificates };
+    const [lacking, having] = [certificates['w-1/kube-proxy']!, certificates['w-2/kube-proxy']!];
+    certificates['w-1/kube-proxy'] = { ...lacking, certificateSha256: 'new', endedSha256: lacking.certificateSha256 };
+    certificates['w-2/kube-proxy'] = { ...having, endedSha256: 'old' };
+    expect(revivedBy({ inventory: { ...context.inventory, certificates } })).toEqual(['w-1 kube-proxy.service']);
+  });
+
+  test('restarts what its host has noted, if that is ours', () => {
+    const state = context.states['w-1']!;
+    const probes = { ...state.probes, [CUT_OFF_PROBE.name]: 'flanneld.service\nssh.service\nkube-apiserver.service' };
+    const states = { ...context.states, 'w-1': { ...state, probes } };
+    expect(revivedBy({ states })).toEqual(['w-1 flanneld.service']);
+    // Or the note would not end while runs fail.
+    expect(ids(makePlan(apply, { ...context, states }, states).steps)).not.toContain('w-1/revive/note');
   });
 });

@@ -95,6 +95,21 @@ describe('what is kept', () => {
     expect((await open()).issued('cp-1', 'kube-apiserver')).toBeUndefined();
   });
 
+  test('remembers a certificate that had ended when it was replaced, however often that is tried', async () => {
+    let now = Date.now();
+    const state = await openState(directory, { cluster: 'prod', now: () => now });
+    opened.push(state);
+    const remembered = async (): Promise<string | undefined> => (await open()).inventory().certificates['cp-1/kube-apiserver']!.endedSha256;
+    await state.createAuthority('kubernetes');
+    await state.issue('cp-1', spec());
+    const ended = await state.issue('cp-1', spec());
+    expect(await remembered()).toBeUndefined();
+    now = ended.notAfter;
+    await state.issue('cp-1', spec());
+    await state.issue('cp-1', spec());
+    expect(await remembered()).toBe(sha256(ended.certificatePem));
+  });
+
   test('names what was issued by the digests of the delivered files', async () => {
     const state = await open();
     await state.createAuthority('kubernetes');

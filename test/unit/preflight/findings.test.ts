@@ -277,7 +277,7 @@ const situations: Readonly<Record<string, Situation>> = {
     cluster: hosts({ 'w-1': { interface: 'eth1' } }),
     facts: {
       'w-1': (facts) => ({
-        ...more({ up: true })(facts),
+        ...more({ addresses: [{ address: '192.0.2.21', prefix: 24 }] })(facts),
         routesTo: { ...facts.routesTo, '10.96.0.1': { device: 'eth1', source: '192.168.7.21' } },
       }),
     },
@@ -315,6 +315,32 @@ const situations: Readonly<Record<string, Situation>> = {
   },
   'no default route': {
     facts: { 'w-1': (facts) => ({ ...facts, routesTo: { ...facts.routesTo, '10.96.0.1': undefined } }) },
+  },
+  'routes by source': {
+    facts: {
+      'w-1': change({ detours: [{ from: '10.0.0.21', table: '101' }] }),
+      'w-2': change({ detours: [{ from: '192.0.2.7', table: 'storage' }] }),
+    },
+  },
+  'a private address on lo': {
+    facts: {
+      'w-1': both(
+        eth0({ addresses: [] }),
+        more({ name: 'lo', mac: '00:00:00:00:00:00', addresses: [{ address: '10.0.0.21', prefix: 32 }] }),
+      ),
+      'w-2': both(
+        eth0({ addresses: [] }),
+        more({ name: 'lo', mac: '00:00:00:00:00:00', addresses: [{ address: '10.0.0.22', prefix: 32 }] }),
+      ),
+    },
+  },
+  'an uplink without an address': {
+    cluster: hosts({ 'w-1': { interface: 'eth0' } }),
+    facts: { 'w-1': both(eth0({ addresses: [] }), more({ name: 'dummy0', addresses: [{ address: '10.0.0.21', prefix: 32 }] })) },
+  },
+  'host-gw with jumbo frames on one node': {
+    cluster: clusterOf('  network: { flannel: { backend: host-gw } }'),
+    facts: { 'w-1': eth0({ mtu: 9000 }) },
   },
   'a name server in the Service network': {
     facts: { 'w-1': change({ resolvConf: { path: '/etc/resolv.conf', nameservers: ['10.96.0.10'] } }) },
