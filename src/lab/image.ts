@@ -20,7 +20,7 @@ const partialSuffix = '.partial';
 export interface ImageKind {
   release: string;
   vm?: boolean | undefined;
-  /** Of Debian, beside those that every host has. */
+  /** Of Debian, beside those that every host has. Another order of them is another image. */
   packages?: readonly string[] | undefined;
 }
 
@@ -38,7 +38,7 @@ const vmPackages = ['linux-image-amd64', 'udev', 'haproxy', 'conntrack', 'nftabl
  */
 export async function image({ release, vm = false, packages = [] }: ImageKind, onProgress: (text: string) => void): Promise<string> {
   const sources = rewriteSources(await labSources(), release);
-  const include = [...new Set([...basePackages, ...(vm ? vmPackages : []), ...packages.toSorted()])];
+  const include = [...new Set([...basePackages, ...(vm ? vmPackages : []), ...packages])];
   const what = `${release}${vm ? ' for virtual machines' : ''}${packages.length > 0 ? ` with ${list(packages)}` : ''}`;
   const key = sha256Of(JSON.stringify({ recipe, packages: include, release, sources })).slice(0, 12);
   const directory = join(imageRoot(), `${release}${vm ? '-vm' : ''}-${key}`);

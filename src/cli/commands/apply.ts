@@ -1,8 +1,8 @@
-import { quote } from '../../base/quote.ts';
 import { apply as applyTo } from '../../verbs/apply.ts';
 import { readSavedPlan } from '../../verbs/saved-plan.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
 import { ending, inPart } from '../result/ending.ts';
+import { nextCommand } from '../result/next-command.ts';
 import { reportPathOf } from '../run/log-file.ts';
 import { withSession } from '../run/session.ts';
 import type { Handler } from './command.ts';
@@ -16,12 +16,11 @@ export const apply: Handler = async ({ args, options: given }, io) => {
   return withSession('apply', { options, io, reported: true }, async (session) => {
     const finish = await applyTo(session, { ...options, saved, accepted, confirm: confirmPlan(session, { options, io }) });
     const { file, limit } = options;
-    const also = file === 'cluster.yaml' ? '' : ` -f ${quote(file)}`;
     // A part of the hosts need not have an API.
     const use =
       limit.length > 0
         ? ''
-        : ` Use it:\n  slipway kubeconfig${also} --out kubeconfig\n  export KUBECONFIG=$PWD/kubeconfig\n  kubectl get nodes`;
+        : ` Use it:\n  ${nextCommand(['kubeconfig'], { file })} --out kubeconfig\n  export KUBECONFIG=$PWD/kubeconfig\n  kubectl get nodes`;
     return ending(session, { finish, options, io }, (took) =>
       finish.kind === 'unchanged'
         ? (inPart(finish, took) ??

@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { isSlipwayError, SlipwayError } from '../../base/errors.ts';
-import { quote } from '../../base/quote.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { stateDirectory } from '../../pki/state.ts';
 import { aborted, back, personAt, type Back, type Live, type Person } from '../ask/person.ts';
@@ -10,6 +9,7 @@ import { secretFromEnvironment } from '../ask/prompts.ts';
 import type { Io } from '../io.ts';
 import { errorText } from '../result/error-text.ts';
 import { exitCodes } from '../result/exit-code.ts';
+import { nextCommand } from '../result/next-command.ts';
 import { painter } from '../style.ts';
 import { connectable, draftCluster, draftText } from './draft.ts';
 import { findingsText, hostsText, liveText } from './found.ts';
@@ -251,8 +251,8 @@ async function finish(wizard: Wizard, { draft, blocked, person, next, confided }
   keptFor(wizard).forget();
   if (options.file === '-') return exitCodes.ok;
   say(`Wrote ${options.file}.`);
-  const named = options.file === 'cluster.yaml' ? '' : ` -f ${quote(options.file)}`;
-  const onward = `slipway plan${named} shows what would be done; slipway apply${named} does it`;
+  const command = (verb: string): string => nextCommand([verb], { file: options.file });
+  const onward = `${command('plan')} shows what would be done; ${command('apply')} does it`;
   if (blocked) say('What is named above as an error must be mended on the hosts before the installation can begin.');
   if (person !== undefined && next !== undefined) {
     if (next.wanted !== undefined && !blocked) return next.run(next.wanted, options.file, confided);
@@ -260,8 +260,8 @@ async function finish(wizard: Wizard, { draft, blocked, person, next, confided }
       .choose({
         message: 'What now?',
         choices: [
-          { value: 'plan', name: `slipway plan${named}`, description: 'Shows what would be done to the hosts, and changes nothing.' },
-          { value: 'apply', name: `slipway apply${named}`, description: 'Shows the plan, asks, and installs the cluster.' },
+          { value: 'plan', name: command('plan'), description: 'Shows what would be done to the hosts, and changes nothing.' },
+          { value: 'apply', name: command('apply'), description: 'Shows the plan, asks, and installs the cluster.' },
           { value: 'nothing', name: 'Nothing now' },
         ],
         default: 'plan',
