@@ -29,7 +29,12 @@ import { refuseImpostors } from '../src/verbs/guards/impostors.ts';
 import { refuseWithoutFounders, warnOfSilentApi, warnOfSkipped, warnOfUnlabelled } from '../src/verbs/guards/left-out.ts';
 import { lockFits } from '../src/verbs/guards/lock.ts';
 import { preflight } from '../src/verbs/guards/preflight.ts';
-import { refuseAddingBesideDown, refuseRestartAtTheEdge, refuseSecondLearner } from '../src/verbs/guards/quorum.ts';
+import {
+  refuseAddingBesideDown,
+  refuseRestartAtTheEdge,
+  refuseRestartWithoutSpace,
+  refuseSecondLearner,
+} from '../src/verbs/guards/quorum.ts';
 import { warnOfStrays } from '../src/verbs/guards/strays.ts';
 import { refuseUntrusted } from '../src/verbs/guards/trust.ts';
 import { refuseUnsigned } from '../src/verbs/guards/unsigned.ts';
@@ -71,6 +76,14 @@ export const apply: Playbook<Context, OpenCluster> = {
     backup,
     certificateWarnings,
   ],
-  planChecks: [refuseUnsigned, refuseUntrusted, refuseRestartAtTheEdge, refuseSecondLearner, refuseAddingBesideDown, refuseWithoutFounders],
+  planChecks: [
+    refuseUnsigned,
+    refuseUntrusted,
+    refuseRestartAtTheEdge,
+    refuseRestartWithoutSpace,
+    refuseSecondLearner,
+    refuseAddingBesideDown,
+    refuseWithoutFounders,
+  ],
   verification: everythingWorks,
 };

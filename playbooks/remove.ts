@@ -15,7 +15,7 @@ import { lookBeforeGivingBack } from '../src/verbs/guards/giving-back.ts';
 import { refuseNamesOfOthers } from '../src/verbs/guards/impostors.ts';
 import { refuseEndpoint, refuseUnknown, warnOfLastBackup, warnOfLiving } from '../src/verbs/guards/leaving.ts';
 import { warnOfSkipped } from '../src/verbs/guards/left-out.ts';
-import { refuseLosingQuorum } from '../src/verbs/guards/quorum.ts';
+import { refuseLosingQuorum, refuseRestartWithoutSpace } from '../src/verbs/guards/quorum.ts';
 import { refuseUnknownRestarts } from '../src/verbs/guards/versions.ts';
 import type { OpenCluster } from '../src/verbs/open/cluster.ts';
 import { theRestWorks } from '../src/verbs/verifications.ts';
@@ -46,6 +46,6 @@ export const remove = (removal: Removal): Playbook<Context, OpenCluster> => ({
     onceForgotten(removePackages),
     onceForgotten(giveBack),
   ],
-  planChecks: [refuseUnknownRestarts],
+  planChecks: [refuseUnknownRestarts, refuseRestartWithoutSpace],
   verification: theRestWorks,
 });

@@ -16,10 +16,10 @@ export type OnWarning = (warning: { message: string; hint: string }) => void;
 export function sourceFor(
   { source, overrides, verifySignatures }: ArtifactsConfig,
   environment: NodeJS.ProcessEnv = process.env,
-  onWarning?: OnWarning,
+  { onWarning, password }: Pick<AutoOptions, 'onWarning'> & Pick<ReleaseOptions, 'password'> = {},
 ): Source {
   if (typeof source === 'object' && 'bundle' in source) return bundleSource(source.bundle);
-  const options = { environment, verifySignatures, onWarning };
+  const options = { environment, verifySignatures, onWarning, password };
   const main = originOf(source, options);
   const others = new Map<string, Source>(Object.entries(overrides).map(([name, origin]) => [name, originOf(origin, options)]));
   if (others.size === 0) return main;
@@ -40,7 +40,7 @@ function originOf(
       obstacle: () => obstacleToReleases(environment),
       onWarning,
     });
-  return releaseSource({ ...options, mirror: origin.mirror });
+  return releaseSource({ ...options, mirror: origin.mirror, user: origin.user });
 }
 
 export interface AutoOptions {

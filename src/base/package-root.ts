@@ -25,6 +25,8 @@ export function templateNames(): string[] {
   return names.filter((name) => name.endsWith('.hbs')).map((name) => name.split(sep).join('/'));
 }
 
+let version: string | undefined;
+
 export function ownVersion(): string {
-  return (JSON.parse(packageText('package.json')) as { version: string }).version;
+  return (version ??= (JSON.parse(packageText('package.json')) as { version: string }).version);
 }

@@ -27,7 +27,7 @@ export function hideEnvironment(environment: Readonly<Record<string, string | un
 }
 
 /** A URL may carry a password, and be shown by whoever fails with it. */
-export function hidePassword(url: string): void {
+function hidePassword(url: string): void {
   if (!URL.canParse(url)) return;
   const { password } = new URL(url);
   hide(password);

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { homedir } from 'node:os';
 import { parse } from 'yaml';
 import { longFlag, optionsOf, type CommandSpec } from './commands/command.ts';
 import type { Io } from './io.ts';
@@ -36,10 +37,8 @@ function nextWords(commands: readonly CommandSpec[], before: readonly string[]):
 async function valuesOf(kind: string | undefined, { before, io }: { before: readonly string[]; io: Io }): Promise<readonly string[]> {
   switch (kind) {
     case 'host':
-    case 'hosts': {
-      const flag = before.findLastIndex((word) => word === '-f' || word === '--file');
-      return hostsIn(flag === -1 ? 'cluster.yaml' : before[flag + 1]!);
-    }
+    case 'hosts':
+      return hostsIn(fileIn(before));
     case 'authority':
     case 'authorities':
       return (await import('../pki/types.ts')).authorities;
@@ -58,6 +57,13 @@ async function valuesOf(kind: string | undefined, { before, io }: { before: read
     default:
       return [];
   }
+}
+
+/** The shell has expanded nothing yet, and bash makes three words of `--file=PATH`. */
+function fileIn(typed: readonly string[]): string {
+  const words = typed.flatMap((word) => (word === '=' ? [] : word.startsWith('--file=') ? ['--file', word.slice('--file='.length)] : word));
+  const flag = words.findLastIndex((word) => word === '-f' || word === '--file');
+  return flag === -1 ? 'cluster.yaml' : words[flag + 1]!.replace(/^~(?=\/)/, () => homedir());
 }
 
 /** The file may be half-written. */

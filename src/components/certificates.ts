@@ -1,6 +1,7 @@
 import { sh } from '../base/quote.ts';
 import type { Component } from './component.ts';
 import { MEMBER_PKI } from './etcd.ts';
+import { METRICS_CERTIFICATE, metricsServer } from './metrics-server.ts';
 import { startTimer } from './systemd.ts';
 import { isControlPlane, isServer, KUBECTL, PKI, UNITS } from './topology.ts';
 
@@ -41,7 +42,7 @@ export const certificates: Component = {
     AT_BOOT,
     ...METRICS.map((directory) => `${directory}/${METRICS_FILE}`),
   ],
-  declare: ({ host }) => ({
+  declare: ({ cluster, host }) => ({
     directories: [{ path: DIRECTORY, mode: '0755' }],
     files: [
       {
@@ -52,6 +53,7 @@ export const certificates: Component = {
             certificates: [PKI, MEMBER_PKI].map((directory) => `${directory}/*.crt`).join(' '),
             condition: ENDS_SOON,
             days: DAYS,
+            former: metricsServer.runsOn(host, cluster) ? undefined : METRICS_CERTIFICATE,
             kubectl: KUBECTL,
             metrics: METRICS.join(' '),
             metricsFile: METRICS_FILE,

@@ -60,8 +60,10 @@ const FENCE = { script: `${TOOLS}/fence`, unit: 'kube-apiserver-fence.service' }
 /** For the requests in flight, when the load balancers have noticed that it ends. */
 const DRAIN_SECONDS = 26;
 
+export const API_SERVER_UNIT = 'kube-apiserver.service';
+
 /** Shell text that ends it at once, if it runs: without notice to its clients, and without waiting for an etcd that is gone. */
-export const KILL_API_SERVER = 'systemctl kill --signal=KILL kube-apiserver.service 2>/dev/null || :';
+export const KILL_API_SERVER = `systemctl kill --signal=KILL ${API_SERVER_UNIT} 2>/dev/null || :`;
 
 export const kubeApiserver: Component = {
   name: 'kube-apiserver',
@@ -163,7 +165,7 @@ export const kubeApiserver: Component = {
         { ...clientCertificate({ name: 'apiserver-etcd-client', user: 'kube-apiserver' }), authority: 'etcd-client' },
       ],
       unit: {
-        name: 'kube-apiserver.service',
+        name: API_SERVER_UNIT,
         path: `${UNITS}/kube-apiserver.service`,
         scored: true,
         template: 'kube-apiserver/kube-apiserver.service.hbs',

@@ -4,6 +4,8 @@ import type { Component } from './component.ts';
 import { controlPlanes, PKI } from './topology.ts';
 
 /** What it shows to the API server. It goes into a Secret from the control plane that has it. */
+export const METRICS_CERTIFICATE = `${PKI}/metrics-server.crt`;
+
 const certificate: CertificateSpec = {
   name: 'metrics-server',
   authority: 'kubernetes',
@@ -12,7 +14,7 @@ const certificate: CertificateSpec = {
   usages: ['server'],
   dnsNames: ['metrics-server.kube-system.svc'],
   ipAddresses: [],
-  certificatePath: `${PKI}/metrics-server.crt`,
+  certificatePath: METRICS_CERTIFICATE,
   keyPath: `${PKI}/metrics-server.key`,
   owner: 'root:root',
 };

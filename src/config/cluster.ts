@@ -81,7 +81,7 @@ export interface RegistryMirror {
 }
 
 /** Where an artefact comes from on its own: everything but a bundle, which has all of them or none. */
-export type ArtefactOrigin = 'auto' | 'release' | 'go' | { mirror: string; insecure?: boolean };
+export type ArtefactOrigin = 'auto' | 'release' | 'go' | { mirror: string; user?: string | undefined; insecure?: boolean };
 
 export interface ArtifactsConfig {
   source: ArtefactOrigin | { bundle: string };

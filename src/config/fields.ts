@@ -226,6 +226,9 @@ export const url = text(
   { pattern: '^https?://' },
 );
 
+/** RFC 7617, 2: a colon ends the user. */
+export const login = text((v) => (/^[^:\p{Cc}]+$/u.test(v) ? undefined : { complaint: 'is not a user alone', instead: 'the login' }));
+
 export const certificateName = text((v) => {
   if (isIPv6(v)) return IPV6;
   if (isIPv4(v)) return undefined;

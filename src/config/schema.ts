@@ -84,6 +84,7 @@ const origin = [
   z.enum(['auto', 'release', 'go']),
   z.strictObject({
     mirror: fields.url.describe('URL of a mirror of the release files.'),
+    user: fields.login.optional().describe('Whom it is asked as; the password or token is in SLIPWAY_MIRROR_PASSWORD.'),
     insecure: z
       .boolean()
       .default(false)

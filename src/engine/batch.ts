@@ -1,5 +1,6 @@
 import { PassThrough, Readable } from 'node:stream';
 import { bug } from '../base/errors.ts';
+import { ownVersion } from '../base/package-root.ts';
 import { sh, type Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { receive, type Delivery } from './actions/artefact.ts';
@@ -38,7 +39,7 @@ export type Report =
 
 /** What every script of steps begins with. */
 const prelude = ({ run, token }: BatchOptions, waitFor: boolean): Shell =>
-  scriptOf('engine/steps', { TOKEN: token, ID: run, WAIT: waitFor ? 'wait' : 'end', RUN, VAR, OPT, RECORD });
+  scriptOf('engine/steps', { TOKEN: token, ID: run, WAIT: waitFor ? 'wait' : 'end', RUN, VAR, OPT, RECORD, VERSION: ownVersion() });
 
 /** What a step may replace: kept for the case that the change fails. */
 function keep({ action }: Step): string {

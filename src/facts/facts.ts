@@ -44,8 +44,12 @@ export interface Facts {
     readOnly?: boolean | undefined;
     noexec?: boolean | undefined;
   }[];
-  /** Directories of fixed names, ours and Kubernetes', that links lead away from. */
-  moved?: readonly { path: string; to: string }[] | undefined;
+  /** Directories of fixed names, ours and Kubernetes', that links lead away from. `link`, which leads `to`, is the directory itself or one above. */
+  moved?: readonly { path: string; link: string; to: string }[] | undefined;
+  /** Those of them, and those above, where fstab or a mount unit has a file system that is not mounted. */
+  unmounted?: readonly string[] | undefined;
+  /** The version of Slipway that has last changed something here. */
+  changedBy?: string | undefined;
   /** The host's clock, and the operator's at the moment the line arrived: their difference is the skew within one round trip. */
   clock: { host: number; operator: number };
   interfaces: readonly { name: string; mac: string; mtu: number; up: boolean; addresses: readonly { address: string; prefix: number }[] }[];

@@ -62,9 +62,11 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
     memory: { total: kib('MemTotal'), available: kib('MemAvailable') },
     disks: readDisks(section('disks')),
     moved: section('disks').flatMap((line) => {
-      const [, path, to] = /^moved (\/\S+) (\/.+)$/.exec(line) ?? [];
-      return path === undefined ? [] : [{ path, to: to! }];
+      const [, path, link, to] = /^moved (\/\S+) (\/\S+) (\/.*)$/.exec(line) ?? [];
+      return path === undefined ? [] : [{ path, link: link!, to: to! }];
     }),
+    unmounted: section('disks').flatMap((line) => /^unmounted (\/\S+)$/.exec(line)?.[1] ?? []),
+    changedBy: word(files.get('/var/lib/slipway/version')) || undefined,
     clock: { host: readClock(sections.get('clock')?.[0] ?? ''), operator: operatorClock },
     interfaces: readLinks(section('link'), readAddresses(section('address'))),
     routes: readRoutes(section('route')),

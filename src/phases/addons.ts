@@ -1,7 +1,7 @@
 import type { ManifestSpec } from '../components/component.ts';
 import { coredns } from '../components/coredns.ts';
 import { declarations, unwanted, type Declared } from '../components/declare.ts';
-import { kubeApiserver } from '../components/kube-apiserver.ts';
+import { API_SERVER_UNIT, kubeApiserver } from '../components/kube-apiserver.ts';
 import { metricsServer } from '../components/metrics-server.ts';
 import { controlPlanes, isControlPlane } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -152,7 +152,7 @@ function withdrawals(context: Context): Desired[] {
 
 function onceReady(context: Context, host: Host, work: readonly Desired[]): Desired {
   const { cluster } = context;
-  const runs = serves(context, host, 'kube-apiserver.service');
+  const runs = serves(context, host, API_SERVER_UNIT);
   const isSilent = runs && nodesFrom(stateOf(context, host)) === undefined;
   // One that fails in its turn is told of once, by its gate.
   const gate = runs ? [servesStep(host, kubeApiserver)] : [];
@@ -165,7 +165,7 @@ function onceReady(context: Context, host: Host, work: readonly Desired[]): Desi
       // The unit becomes active when the API server is ready: it has asked by itself (kube-apiserver.service.hbs). It stays so whatever happens then.
       condition: `s=$(systemctl is-active kube-apiserver) || { echo "kube-apiserver is $s"; exit 1; }${isSilent ? `\n${API_READY}` : ''}`,
       timeoutSeconds: cluster.rollout.timeoutSeconds,
-      units: ['etcd.service', 'kube-apiserver.service'],
+      units: ['etcd.service', API_SERVER_UNIT],
       // Neither waits for anything else that may not be there yet: an API server waits 20 s for its etcd before it ends.
       restarts: 12,
     },

@@ -1,4 +1,4 @@
-import { kubeApiserver } from '../components/kube-apiserver.ts';
+import { API_SERVER_UNIT, kubeApiserver } from '../components/kube-apiserver.ts';
 import { kubeControllerManager } from '../components/kube-controller-manager.ts';
 import { kubeScheduler } from '../components/kube-scheduler.ts';
 import { etcdMembers, isEtcdMember } from '../components/topology.ts';
@@ -25,7 +25,7 @@ export const controlPlane: Phase<Context> = {
  */
 export function memberLists(context: Context): Desired[] {
   return install(context, kubeApiserver)
-    .filter(({ host }) => !isEtcdMember(host) && hasUnit(context, host, API_SERVER))
+    .filter(({ host }) => !isEtcdMember(host) && hasUnit(context, host, API_SERVER_UNIT))
     .map(({ inputs, ...rest }) => ({ ...rest, inputs: inputs.filter(countsAsRead) }))
     .map(oncePromoted(context))
     .flatMap(rolledOut(context));
@@ -35,14 +35,12 @@ export function memberLists(context: Context): Desired[] {
 export const countsAsRead = ({ action }: Desired): boolean =>
   action.kind === 'file' && !('ref' in action.content && /^(certificate|key):/.test(action.content.ref));
 
-const API_SERVER = 'kube-apiserver.service';
-
 /** A learner refuses what API servers ask: one that is there already is sent to a new member when that votes. */
 function oncePromoted(context: Context): (installation: Installation) => Installation {
   const by = knownMembers(context)?.by;
   return (installation) => {
     const { host, component, inputs, start } = installation;
-    if (by === undefined || component !== kubeApiserver || !hasUnit(context, host, API_SERVER)) return installation;
+    if (by === undefined || component !== kubeApiserver || !hasUnit(context, host, API_SERVER_UNIT)) return installation;
     const after = (isEtcdMember(host) ? [host] : etcdMembers(context.cluster)).map((member) => promotedStep(by, member));
     return { ...installation, inputs: inputs.map((step) => waiting(step, { after })), start: start && waiting(start, { after }) };
   };

@@ -7,6 +7,7 @@ import type { Architecture, Artefact, LockedArtefact } from '../artifacts/types.
 import { bug } from '../base/errors.ts';
 import type { Declaration, PackageUse } from '../components/component.ts';
 import { crictl } from '../components/crictl.ts';
+import { API_SERVER_UNIT } from '../components/kube-apiserver.ts';
 import { kubelet } from '../components/kubelet.ts';
 import { controlPlanes, isNode, isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -95,7 +96,7 @@ export function delivery(context: Context, host: Host, name: string): Desired {
 /** What a worker's bytes wait for: until there is an API server, it has nothing to do with them. */
 function firstBytes(context: Context, host: Host): StepId[] {
   const planes = controlPlanes(context.cluster);
-  if (isServer(host) || planes.some((plane) => stateOf(context, plane).units['kube-apiserver.service']?.loaded)) return [];
+  if (isServer(host) || planes.some((plane) => stateOf(context, plane).units[API_SERVER_UNIT]?.loaded)) return [];
   return planes.map((plane) => deliveryStep(plane, 'kube-apiserver'));
 }
 

@@ -1,10 +1,9 @@
 import { DEFRAG_SCRIPT, etcd } from '../components/etcd.ts';
 import { isEtcdMember } from '../components/topology.ts';
 import type { Phase } from '../engine/phase.ts';
-import { stepId } from '../engine/step.ts';
-import { lacksSpace } from '../view/members.ts';
+import { isLearner, lacksSpace } from '../view/members.ts';
 import { plannedHosts, type Context } from './context/context.ts';
-import { fileStep } from './steps/step-ids.ts';
+import { fileStep, spaceStep } from './steps/step-ids.ts';
 
 /** Before all else: an API that cannot write can be told nothing. */
 export const etcdSpace: Phase<Context> = {
@@ -12,15 +11,15 @@ export const etcdSpace: Phase<Context> = {
   title: 'Room in etcd',
   summary: 'Makes room in an etcd that has used up its quota, one member after the other, and has it take writes again.',
   plan(context) {
-    const host = plannedHosts(context).find((one) => isEtcdMember(one) && lacksSpace(context, one));
+    const host = plannedHosts(context).find((one) => isEtcdMember(one) && lacksSpace(context, one) && !isLearner(context, one));
     if (host === undefined) return [];
     return [
       {
-        id: stepId(host.name, etcd.name, 'space'),
+        id: spaceStep(host),
         host: host.name,
         summary: 'make room in etcd, which takes no more writes, and let them in again',
         drift: true,
-        action: { kind: 'script', script: `${DEFRAG_SCRIPT} space`, timeoutSeconds: 1800 },
+        action: { kind: 'script', script: `${DEFRAG_SCRIPT} space`, timeoutSeconds: 3600 },
         after: [fileStep(host, etcd, DEFRAG_SCRIPT)],
       },
     ];

@@ -118,6 +118,7 @@ function joinInTurn(
   let expected = members
     .filter((member) => !hosts.some((host) => peerUrl(host) === member.peerUrl))
     .map((member) => (moved ? { ...member, peerUrl: peerUrl(moved) } : member));
+  const bytes = Math.max(0, ...etcdMembers(context.cluster).map((host) => dataSize(context, host)));
   let before: StepId[] = moved ? [addressStep(moved)] : [];
   return joining.flatMap(({ host, inputs, start }) => {
     const listed = members.find((member) => member.peerUrl === peerUrl(host));
@@ -138,7 +139,7 @@ function joinInTurn(
       id: promotedStep(by, host),
       host: by.name,
       summary: `promote ${host.name} when it has caught up`,
-      action: promoteLearner(host, Math.max(180, context.cluster.rollout.timeoutSeconds) + secondsForData(dataSize(context, by))),
+      action: promoteLearner(host, Math.max(180, context.cluster.rollout.timeoutSeconds) + secondsForData(bytes)),
       drift: false,
       needs: [unitStep(host, component)],
     };

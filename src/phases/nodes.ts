@@ -3,7 +3,7 @@ import { sh, type Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { list, several } from '../base/words.ts';
 import { flanneld } from '../components/flanneld.ts';
-import { kubeApiserver } from '../components/kube-apiserver.ts';
+import { API_SERVER_UNIT } from '../components/kube-apiserver.ts';
 import { kubelet } from '../components/kubelet.ts';
 import { BRIDGE, controlPlanes, isControlPlane, isNode, KUBECTL, leasesInEtcd, nodeTaints } from '../components/topology.ts';
 import { contains, isIPv4 } from '../config/addresses.ts';
@@ -99,17 +99,20 @@ const hasRun = (context: Context, host: Host): boolean => unitStep(host, kubelet
 const hasNewServersOnly = oncePerContext(
   (context): boolean =>
     (context.restoring === true && unfinishedRestore(context)?.fresh === true) ||
-    !controlPlanes(context.cluster).some((host) => hasUnit(context, host, `${kubeApiserver.name}.service`)),
+    !controlPlanes(context.cluster).some((host) => hasUnit(context, host, API_SERVER_UNIT)),
 );
 
 /**
  * Shell text that starts cluster services anew on restored data. Nodes of the backup that have left the cluster file count as ready, and would get their pods, until
- * the controller manager has missed them for 50 s (--node-monitor-grace-period).
+ * the controller manager has missed them for 50 s (--node-monitor-grace-period). A webhook that refuses the restart may be waiting for what the run has yet to do,
+ * and the services come round by themselves.
  */
 export function restartAfterRestore({ cluster }: Context): Shell {
   const others: Shell = sh`grep -vxF ${cluster.hosts.flatMap(({ name }) => ['-e', `node/${name}`])}`;
   return `${KUBECTL} get nodes -o name | ${others} | xargs -r timeout 90 ${KUBECTL} wait --for=condition=Ready=Unknown --timeout=90s || :
-${RESTART_OWN}`;
+(
+${RESTART_OWN}
+) || :`;
 }
 
 /** Where nodes have outlived all API servers; their pods find the new ones when kube-proxy knows them. */

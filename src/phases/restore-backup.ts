@@ -5,6 +5,7 @@ import { API_ENDPOINT_UNIT } from '../components/api-endpoint.ts';
 import { backup, STATE_COPIES } from '../components/backup.ts';
 import { DATA, etcd, LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { components } from '../components/index.ts';
+import { API_SERVER_UNIT } from '../components/kube-apiserver.ts';
 import { node } from '../components/node.ts';
 import { controlPlanes, etcdMembers, isEtcdMember, isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -27,7 +28,7 @@ import {
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { FORGET_IDENTITY } from './foreign/units.ts';
 import { REGISTER, restartAfterRestore } from './nodes.ts';
-import { API_SERVER, LOG_BYTES, restoredData, revisionAt, START_API } from './restore.ts';
+import { LOG_BYTES, MAKE_ROOM, restoredData, revisionAt, START_API } from './restore.ts';
 import { hasUnit, isLoaded } from './rollout/turn.ts';
 import { installOn } from './steps/install.ts';
 import { tellAnew } from './steps/tell-anew.ts';
@@ -65,13 +66,15 @@ export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
     const name = prefixOf(snapshot) + snapshot.run;
     const lacking = lackingMembers(context, snapshot);
     // Those that the apply of an earlier run has begun to make are left to apply again: no node may know them yet.
-    const servers = begunWith(context, snapshot)?.fresh ? [] : controlPlanes(cluster).filter((host) => isLoaded(context, host, API_SERVER));
+    const servers = begunWith(context, snapshot)?.fresh
+      ? []
+      : controlPlanes(cluster).filter((host) => isLoaded(context, host, API_SERVER_UNIT));
     // Also one that runs behind a mask or without its file: it would serve what it remembers. That one is started by apply, which mends its unit.
-    const stopping = lacking.length === 0 ? [] : controlPlanes(cluster).filter((host) => hasUnit(context, host, API_SERVER));
+    const stopping = lacking.length === 0 ? [] : controlPlanes(cluster).filter((host) => hasUnit(context, host, API_SERVER_UNIT));
     const step = (host: Host, slug: string): StepId => stepId(host.name, 'restore', slug);
     const script = (host: Host, slug: string, { summary, text, needs }: Work): Desired => ({
       ...{ id: step(host, slug), host: host.name, summary, needs },
-      action: { kind: 'script', script: text, timeoutSeconds: 1800 },
+      action: { kind: 'script', script: text, timeoutSeconds: 3600 },
     });
     const prepared = lacking.map((host) => step(host, 'data'));
     const stopped = stopping.map((host) => step(host, 'stop-api'));
@@ -130,17 +133,22 @@ sync ${RESTORED_FROM}`,
         summary: 'wait until etcd answers',
         action: {
           kind: 'wait',
-          condition: `${LOCAL_ETCDCTL} --command-timeout=3s endpoint health`,
+          condition: `${LOCAL_ETCDCTL} --command-timeout=3s get health`,
           timeoutSeconds: 300 + secondsForData(snapshot.size),
           units: ['etcd.service'],
         },
         needs: installations.map(({ start }) => start!.id),
       })),
+      script(members[0]!, 'room', {
+        summary: 'make room in etcd, should the backup be of one that was full',
+        text: MAKE_ROOM,
+        needs: members.map((member) => step(member, 'serves')),
+      }),
       ...servers.map((host) =>
         script(host, 'api', {
           summary: 'start its API server, and anew what remembers the cluster as it was',
           text: START_API,
-          needs: members.map((member) => step(member, 'serves')),
+          needs: [step(members[0]!, 'room')],
         }),
       ),
       ...servers.slice(0, 1).map((host) =>

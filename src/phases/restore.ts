@@ -2,6 +2,7 @@ import { SlipwayError } from '../base/errors.ts';
 import { quote, type Shell } from '../base/quote.ts';
 import { list, several, size } from '../base/words.ts';
 import { DATA, DEFRAG_SCRIPT, LOCAL_ETCDCTL } from '../components/etcd.ts';
+import { API_SERVER_UNIT } from '../components/kube-apiserver.ts';
 import { BIN, controlPlanes, isControlPlane, isEtcdMember, KUBECTL } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Emit } from '../engine/events.ts';
@@ -19,8 +20,6 @@ export interface RestoreFrom {
   othersAreGone: boolean;
 }
 
-export const API_SERVER = 'kube-apiserver.service';
-
 /** The one host of the plan becomes the only member of an etcd that has its data. `at`: when the run began, in ms since the epoch. */
 export const restoreMember = (at: number): Phase<Context> => ({
   id: 'restore-member',
@@ -34,15 +33,15 @@ export const restoreMember = (at: number): Phase<Context> => ({
         id: stepId(host.name, 'restore', 'etcd'),
         host: host.name,
         summary: `make ${host.name} the only member of etcd, with the data that it has`,
-        action: { kind: 'script', script: restoreScript(context, host, at), timeoutSeconds: 1800 },
+        action: { kind: 'script', script: restoreScript(context, host, at), timeoutSeconds: 3600 },
       };
       const first = restored ? etcdSpace.plan(context) : [etcd];
       // Its clients: the API server beside it, and those that have no member of their own.
       const clients = controlPlanes(context.cluster).filter(
-        (one) => (one === host || !isEtcdMember(one)) && isLoaded(context, one, API_SERVER),
+        (one) => (one === host || !isEtcdMember(one)) && isLoaded(context, one, API_SERVER_UNIT),
       );
       const api = clients
-        .filter((client) => !(restored && stateOf(context, client).units[API_SERVER]?.active === 'active'))
+        .filter((client) => !(restored && stateOf(context, client).units[API_SERVER_UNIT]?.active === 'active'))
         .map(({ name }): Desired => ({
           id: stepId(name, 'restore', 'api'),
           host: name,
@@ -63,6 +62,10 @@ export const START_API = `systemctl start --no-block kube-apiserver.service
 ${untilDone(`${KUBECTL} get --raw /readyz`, 120)}
 systemctl restart --no-block kube-controller-manager.service kube-scheduler.service`;
 
+/** Shell text for a member. An alarm comes along with restored data, and an API server that cannot write does not get ready. */
+export const MAKE_ROOM: Shell = `s_alarms=$(${LOCAL_ETCDCTL} --command-timeout=10s alarm list)
+case $s_alarms in *NOSPACE*) ${DEFRAG_SCRIPT} space ;; esac`;
+
 /** @see https://etcd.io/docs/v3.6/op-guide/recovery/ */
 function restoreScript(context: Context, host: Host, at: number): Shell {
   const script: Shell = context.render('etcd/restore.sh.hbs', {
@@ -70,10 +73,9 @@ function restoreScript(context: Context, host: Host, at: number): Shell {
     member: quote(`${host.name}=${peerUrl(host)}`),
     api: isControlPlane(host),
     revision: revisionAt(at),
-    defrag: DEFRAG_SCRIPT,
     untilItAnswers: untilDone('s_answers', 120 + secondsForData(dataSize(context, host))),
   });
-  return `${restoredData(context, host)}\n${script}`;
+  return `${restoredData(context, host)}\n${script}${MAKE_ROOM}`;
 }
 
 /**
@@ -96,10 +98,10 @@ export function restoredData(context: Context, host: Host): Shell {
 /** Without a quorum nothing mends a unit, so that etcd comes first. */
 export function warnOfUnstartedApi(context: Context, { emit }: { emit: Emit }): void {
   const host = plannedHosts(context)[0]!;
-  if (!isControlPlane(host) || isLoaded(context, host, API_SERVER)) return;
+  if (!isControlPlane(host) || isLoaded(context, host, API_SERVER_UNIT)) return;
   emit({
     code: 'warning',
-    message: `${API_SERVER} of ${host.name} is masked or has no file: etcd is restored, and the API stays away`,
+    message: `${API_SERVER_UNIT} of ${host.name} is masked or has no file: etcd is restored, and the API stays away`,
     hint: `slipway repair --limit ${host.name} brings it back afterwards`,
   });
 }

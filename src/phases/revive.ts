@@ -1,5 +1,6 @@
 import { sh } from '../base/quote.ts';
 import { serverComponents } from '../components/index.ts';
+import { API_SERVER_UNIT } from '../components/kube-apiserver.ts';
 import { kubeControllerManager } from '../components/kube-controller-manager.ts';
 import { kubelet } from '../components/kubelet.ts';
 import { loadUnits } from '../components/systemd.ts';
@@ -43,7 +44,7 @@ const KUBELET = 'kubelet.service';
  */
 const GETS_ON: Readonly<Record<string, readonly string[]>> = {
   'etcd.service': ['active', 'activating'],
-  'kube-apiserver.service': ['activating'],
+  [API_SERVER_UNIT]: ['activating'],
 };
 
 const cutOff = (context: Context, host: Host, part: Part): string[] =>

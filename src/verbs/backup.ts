@@ -4,11 +4,10 @@ import type { Lock } from '../backup/encryption.ts';
 import { SlipwayError } from '../base/errors.ts';
 import type { Shell } from '../base/quote.ts';
 import { SNAPSHOT_SCRIPT } from '../components/etcd.ts';
-import { etcdMembers } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { stateOf, type Context } from '../phases/context/context.ts';
 import { ownIdentity } from '../phases/context/identity.ts';
-import { hasData, refuseSplitEtcd } from '../view/members.ts';
+import { hasData, refuseSplitEtcd, votersOf } from '../view/members.ts';
 import { runningOn, versionsOf } from '../view/running.ts';
 import { readAnswering } from './answering.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -49,7 +48,7 @@ export async function backup(open: OpenCluster, { output, lock }: BackupOptions)
 
 function memberToAsk(context: Context): Host {
   refuseSplitEtcd(context);
-  const found = etcdMembers(context.cluster).find(
+  const found = votersOf(context).find(
     (host) => hasData(context, host) && stateOf(context, host).units['etcd.service']?.active === 'active',
   );
   if (found) return found;

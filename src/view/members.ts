@@ -146,6 +146,13 @@ export function knownMembers(observed: Observed): KnownMembers | undefined {
     .find(({ members }) => members.length > 0);
 }
 
+/** Whether etcd has a host as a learner: that gives no snapshot, and answers few other questions. */
+export const isLearner = (observed: Observed, host: Host): boolean =>
+  knownMembers(observed)?.members.some((member) => member.learner && member.peerUrl === peerUrl(host)) === true;
+
+/** The members of the cluster file that count for the quorum, or will when they have joined. */
+export const votersOf = (observed: Observed): Host[] => etcdMembers(observed.cluster).filter((host) => !isLearner(observed, host));
+
 /**
  * Members that were given up in a restore, and start again, may be a majority among themselves: then there are two etcds, each with data of its own, and
  * nobody but the operator knows which is the cluster's. `views`: the members that etcd lists to each host that asks. undefined: there is one at most.

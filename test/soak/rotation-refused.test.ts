@@ -14,6 +14,8 @@ afterAll(() => lab.down());
 
 test('a rotation names the Secret that a policy does not let it write, keeps its key, and goes on without the policy', async () => {
   await lab.kubectl('create secret generic frozen --from-literal=word=kept');
+  // More than are read from etcd at once.
+  await lab.on('cp-1', `seq -f '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"one-of-%g"}}' 250 | kubectl create -f -`);
   const applyFilled = `kubectl create secret generic filled --from-literal=mine=a --dry-run=client -o yaml | kubectl apply -f -`;
   await lab.on('cp-1', `${applyFilled} && kubectl patch secret filled -p '{"stringData":{"theirs":"b"}}'`);
   const policy = { resource: 'secrets', admits: "object.metadata.name != 'frozen'", refuses: 'label secret frozen tried=yes' };
@@ -27,6 +29,7 @@ test('a rotation names the Secret that a policy does not let it write, keeps its
   });
   await lab.ok('secrets', 'rotate', 'encryption-key', '--yes');
   expect(await lab.on('cp-1', KEYS)).toBe('k8s:enc:secretbox:v1:key-2');
+  expect(await lab.kubectl('get configmaps -o name | grep -c one-of')).toBe('250');
   // What a controller has added does not count as applied by whoever made the Secret.
   await lab.on('cp-1', applyFilled);
   expect(await lab.kubectl('get secret filled -o jsonpath={.data.theirs} | base64 -d')).toBe('b');

@@ -1,6 +1,7 @@
 import http from 'node:http';
 import https from 'node:https';
 import { isIP, type Socket } from 'node:net';
+import { unescape } from 'node:querystring';
 import { connect as connectTls } from 'node:tls';
 import { codeOf, isAbort, reworded, SlipwayError, isSlipwayError, messageOf } from '../../base/errors.ts';
 import { patienceWithAddresses } from '../../base/patience.ts';
@@ -89,9 +90,18 @@ export function statusError(address: string, { status, headers, body }: Reply): 
   return new SlipwayError(`${address} answered ${status}`, {
     code: 'ARTIFACT_NOT_FOUND',
     category: 'failed',
-    hint: 'Check that the version exists there; on a mirror, that it has the layout HOST/PATH of the upstream sites.',
+    hint: REFUSALS[status] ?? 'Check that the version exists there; on a mirror, that it has the layout HOST/PATH of the upstream sites.',
   });
 }
+
+const LOGIN = 'A mirror that wants a login gets it from `user` beside its URL and from SLIPWAY_MIRROR_PASSWORD.';
+
+/** Hints by status. A bucket that may not be listed answers 403 for what it does not have. */
+const REFUSALS: Readonly<Record<number, string>> = {
+  401: LOGIN,
+  403: `Check that no proxy forbids the site, and that the version exists there. ${LOGIN}`,
+  407: 'The proxy wants a login: write it as http://USER:PASSWORD@HOST:PORT.',
+};
 
 /** https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api#exceeding-the-rate-limit */
 function rateLimited(url: URL, headers: Reply['headers']): SlipwayError {
@@ -200,8 +210,9 @@ function address({ hostname, port, protocol }: URL): { host: string; port: numbe
   return { host, port: Number(port || (protocol === 'https:' ? 443 : 80)), servername: isIP(host) ? '' : host };
 }
 
-function authorization({ username, password }: URL): Record<string, string> {
-  if (!username) return {};
-  const credentials = Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`).toString('base64');
-  return { 'proxy-authorization': `Basic ${credentials}` };
-}
+/** The value of a header with a login (RFC 7617). */
+export const basicLogin = (user: string, password: string): string => `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
+
+/** A percent sign that begins no escape stands for itself. */
+const authorization = ({ username, password }: URL): Record<string, string> =>
+  username ? { 'proxy-authorization': basicLogin(unescape(username), unescape(password)) } : {};

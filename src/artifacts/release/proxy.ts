@@ -19,14 +19,17 @@ export function proxyFor(url: URL, environment: NodeJS.ProcessEnv): URL | undefi
     return undefined;
   const address = proxy.includes('://') ? proxy : `http://${proxy}`;
   const found = URL.canParse(address) ? new URL(address) : undefined;
-  if (found && ['http:', 'https:'].includes(found.protocol)) return found;
   // Not the value, which may have a password in it.
-  const what = found ? `names a ${found.protocol.slice(0, -1)} proxy, which Slipway cannot use` : 'is not a URL';
-  throw new SlipwayError(`${variable} ${what}`, {
-    code: 'ENVIRONMENT_INVALID',
-    category: 'usage',
-    hint: `Set ${own} to an http:// or https:// proxy, or name ${url.hostname} in NO_PROXY.`,
-  });
+  const invalid = (what: string, hint: string): SlipwayError =>
+    new SlipwayError(`${variable} ${what}`, { code: 'ENVIRONMENT_INVALID', category: 'usage', hint });
+  // Such a sign ends the host of a URL: the user would be taken for the proxy, and the password for a path.
+  if (/^[^\\/?#]*[\\/?#][^@]*@/.test(address.slice(address.indexOf('://') + 3)))
+    throw invalid('has a user or a password that is not encoded', 'Write \\ / ? # in them as %5C %2F %3F %23.');
+  if (found && ['http:', 'https:'].includes(found.protocol)) return found;
+  throw invalid(
+    found ? `names a ${found.protocol.slice(0, -1)} proxy, which Slipway cannot use` : 'is not a URL',
+    `Set ${own} to an http:// or https:// proxy, or name ${url.hostname} in NO_PROXY.`,
+  );
 }
 
 function covers(entry: string, url: URL): boolean {

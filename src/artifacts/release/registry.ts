@@ -95,9 +95,10 @@ export async function manifestOf(request: ImageRequest): Promise<Manifest> {
     const url = request.locate(`${baseOf(request.reference)}/manifests/${name}`);
     const text = await withRetries(async () => {
       let reply = await get(url, { ...request, headers });
-      if (reply.status === 401) {
+      const challenge = reply.headers['www-authenticate'] ?? '';
+      if (reply.status === 401 && /^Bearer\b/i.test(challenge)) {
         reply.body.resume();
-        headers['authorization'] = `Bearer ${await token(reply.headers['www-authenticate'] ?? '', request)}`;
+        headers['authorization'] = `Bearer ${await token(challenge, { ...request, registry: new URL(url) })}`;
         reply = await get(url, { ...request, headers });
       }
       if (reply.status !== 200) throw statusError(url, reply);
@@ -125,16 +126,16 @@ export function parseReference(reference: string): { host: string; repository: s
   return { host: match[1]!, repository: match[2]!, tag: match[3]! };
 }
 
-/** An anonymous token from where the registry says (distribution-spec, "token" authentication). */
-async function token(challenge: string, options: RequestOptions): Promise<string> {
+/** A token from where the registry says (distribution-spec, "token" authentication). The login of a mirror is for that mirror alone. */
+async function token(challenge: string, { registry, headers, environment, signal }: RequestOptions & { registry: URL }): Promise<string> {
   const parameters = new Map([...challenge.matchAll(/\b(\w+)="([^"]*)"/g)].map(([, name, value]) => [name!, value!]));
   const realm = parameters.get('realm');
   parameters.delete('realm');
-  if (!/^Bearer\b/i.test(challenge) || !realm) throw invalid(challenge, 'the registry asks for a login that is not known here');
+  if (!realm) throw invalid(challenge, 'the registry asks for a login that is not known here');
   const url = new URL(realm);
   for (const [name, value] of parameters) url.searchParams.set(name, value);
-  const { environment, signal } = options;
-  const answer = parseJson(await getText(url.href, { environment, signal }), tokenSchema);
+  const login = url.origin === registry.origin ? headers : undefined;
+  const answer = parseJson(await getText(url.href, { headers: login, environment, signal }), tokenSchema);
   const found = answer?.token ?? answer?.access_token;
   if (!found) throw invalid(challenge, `${url.host} gave no token`);
   return found;

@@ -5,7 +5,6 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import pLimit from 'p-limit';
 import { SlipwayError, messageOf } from '../../base/errors.ts';
-import { hidePassword } from '../../base/secrets.ts';
 import { writeStream } from '../files.ts';
 import { progressClock } from '../progress.ts';
 import type { FetchOptions, Source, Wanted } from '../source.ts';
@@ -13,6 +12,7 @@ import type { Artefact } from '../types.ts';
 import { isOurFault, unpack } from '../unpack.ts';
 import { digestKey, digests as ofCatalogue } from './digests.ts';
 import { download, type DownloadRequest } from './download.ts';
+import { basicLogin } from './http.ts';
 import { onMirror, publishedAt, type Download, type Pull } from './layout.ts';
 import { publishedDigest, unusable } from './published.ts';
 import { pull } from './registry.ts';
@@ -21,6 +21,10 @@ import { verifySignature } from './signature.ts';
 export interface ReleaseOptions {
   /** A server that has every upstream site as a directory; missing: the sites themselves. */
   mirror?: string | undefined;
+  /** Whom the mirror is asked as. */
+  user?: string | undefined;
+  /** Of that user; it is needed only when something is fetched. */
+  password?: string | undefined;
   environment?: NodeJS.ProcessEnv | undefined;
   /** As RequestOptions.pausesMs. */
   pausesMs?: readonly number[] | undefined;
@@ -41,11 +45,11 @@ const FORMAT = 'release 1';
 /** Upstream's own binaries and images, with the digests that the catalogue has; where it has none, with the lock's, or those that upstream publishes. */
 export function releaseSource(options: ReleaseOptions = {}): Source {
   const { mirror, environment = process.env, pausesMs, digests = ofCatalogue, verifySignatures = false } = options;
-  const { base, headers } = withoutCredentials(mirror);
-  const locate = (url: string): string => (base ? onMirror(url, base) : url);
+  const login = (): Record<string, string> | undefined => loginOf(options);
+  const locate = (url: string): string => (mirror ? onMirror(url, mirror) : url);
   const sourceOf = (artefact: Artefact): string => {
     const place = publishedAt(artefact);
-    return place.kind === 'download' ? locate(place.url) : `${base ? `${base} ` : ''}${place.reference}`;
+    return place.kind === 'download' ? locate(place.url) : `${mirror ? `${mirror} ` : ''}${place.reference}`;
   };
 
   const signatureOf = (place: Download | Pull): Download['signature'] =>
@@ -110,7 +114,7 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
       locate,
       signal,
       environment,
-      headers,
+      headers: login(),
       pausesMs,
       onBytes: task.onBytes,
     });
@@ -124,7 +128,7 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
     { place, expected, directory, task }: { place: Download; expected: Expected | undefined; directory: string; task: Task },
   ): Promise<Record<string, string>> {
     const { signal, partial } = task.options;
-    const request = { signal, environment, headers, pausesMs };
+    const request = { signal, environment, headers: login(), pausesMs };
     const { sha256, saidBy } = expected ?? {
       sha256: await publishedDigest(artefact, { ...request, locate }),
       saidBy: locate(place.checksum.url),
@@ -154,16 +158,15 @@ function ofLock({ artefact, locked }: Wanted): Expected | undefined {
   return sha256 === undefined ? undefined : { sha256, saidBy: 'cluster.lock' };
 }
 
-/** The user and password of a mirror belong into a header, so that they stand in no lock, log or message. */
-function withoutCredentials(mirror: string | undefined): { base?: string; headers?: Record<string, string> } {
-  if (!mirror) return {};
-  hidePassword(mirror);
-  const url = new URL(mirror);
-  const { username, password } = url;
-  if (!username) return { base: mirror };
-  url.username = url.password = '';
-  const credentials = Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`).toString('base64');
-  return { base: url.href, headers: { authorization: `Basic ${credentials}` } };
+/** Throws ENVIRONMENT_INVALID (usage) without the password. */
+function loginOf({ mirror, user, password }: ReleaseOptions): Record<string, string> | undefined {
+  if (user === undefined) return undefined;
+  if (password) return { authorization: basicLogin(user, password) };
+  throw new SlipwayError(`SLIPWAY_MIRROR_PASSWORD is not set, and ${mirror} is to be asked as ${user}`, {
+    code: 'ENVIRONMENT_INVALID',
+    category: 'usage',
+    hint: 'Set it to the password or the token of that user.',
+  });
 }
 
 function aborted(): SlipwayError {

@@ -1,4 +1,4 @@
-import { finding, type PreflightCheck } from './preflight.ts';
+import { finding, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
 /** Milliseconds. Certificates are dated by the operator's clock; etcd's leases and the kubelets' heartbeats compare hosts with each other. */
 const tolerated = { warning: 2_000, error: 30_000 };
@@ -9,28 +9,31 @@ const hint =
 export const clock: PreflightCheck = {
   id: 'clock',
   title: 'The clocks agree',
-  run({ cluster, hosts }) {
-    const skews = cluster.hosts.flatMap(({ name }) => {
-      const facts = hosts[name];
-      return facts === undefined ? [] : [{ name, skew: facts.clock.host - facts.clock.operator }];
-    });
-    const off = skews.filter(({ skew }) => Math.abs(skew) > tolerated.warning);
-    const spread = Math.max(...skews.map(({ skew }) => skew)) - Math.min(...skews.map(({ skew }) => skew));
-    // Several hosts that agree with each other are right, and the machine that asks is wrong.
-    if (off.length === skews.length && skews.length > 1 && spread <= tolerated.warning) {
-      const skew = skews[0]!.skew;
-      return [
-        finding(severityOf(skew), [], {
-          what: `the clock of this machine is ${seconds(skew)} ${skew > 0 ? 'behind' : 'ahead of'} all hosts`,
-          hint: 'Set the clock of the machine that you run this on: certificates are dated by it.',
-        }),
-      ];
-    }
-    return off.map(({ name, skew }) =>
-      finding(severityOf(skew), name, { what: `its clock is ${seconds(skew)} ${skew > 0 ? 'ahead of' : 'behind'} this machine's`, hint }),
-    );
-  },
+  run: wrongClocks,
 };
+
+/** An error is a clock that is off by more than a cluster bears. */
+export function wrongClocks({ cluster, hosts }: Pick<PreflightContext, 'cluster' | 'hosts'>): PreflightFinding[] {
+  const skews = cluster.hosts.flatMap(({ name }) => {
+    const facts = hosts[name];
+    return facts === undefined ? [] : [{ name, skew: facts.clock.host - facts.clock.operator }];
+  });
+  const off = skews.filter(({ skew }) => Math.abs(skew) > tolerated.warning);
+  const spread = Math.max(...skews.map(({ skew }) => skew)) - Math.min(...skews.map(({ skew }) => skew));
+  // Several hosts that agree with each other are right, and the machine that asks is wrong.
+  if (off.length === skews.length && skews.length > 1 && spread <= tolerated.warning) {
+    const skew = skews[0]!.skew;
+    return [
+      finding(severityOf(skew), [], {
+        what: `the clock of this machine is ${seconds(skew)} ${skew > 0 ? 'behind' : 'ahead of'} all hosts`,
+        hint: 'Set the clock of the machine that you run this on: certificates are dated by it.',
+      }),
+    ];
+  }
+  return off.map(({ name, skew }) =>
+    finding(severityOf(skew), name, { what: `its clock is ${seconds(skew)} ${skew > 0 ? 'ahead of' : 'behind'} this machine's`, hint }),
+  );
+}
 
 function severityOf(skew: number): 'error' | 'warning' {
   return Math.abs(skew) > tolerated.error ? 'error' : 'warning';

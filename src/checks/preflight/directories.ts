@@ -5,23 +5,41 @@ import { OPT, VAR } from '../../engine/state.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { finding, isOurs, perHost, type PreflightCheck } from './preflight.ts';
 
-/** Mounts of pods, and what daemons run from, are found by their real paths: behind a link they would be nobody's. */
+/**
+ * Mounts of pods, and what daemons run from, are found by their real paths: behind a link they would be nobody's. What is written where a disk is
+ * missing is hidden when it comes, and systemd mounts it for the daemon that starts.
+ */
 export const directories: PreflightCheck = {
   id: 'directories',
   title: 'Directories are where daemons look for them',
   run: (context) =>
-    perHost(context, (host, facts) =>
-      movedDirectories(host, facts).map(({ path, to }) =>
+    perHost(context, (host, facts) => [
+      ...[...new Map(movedDirectories(host, facts).map(({ link, to }) => [link, to]))].map(([link, to]) =>
         finding(isOurs(facts) ? 'warning' : 'error', host.name, {
-          what: `${path} leads to ${to} by a link`,
-          hint: `Mount it there instead: remove the link, write "${to} ${path} none bind 0 0" to /etc/fstab, then mkdir ${path} and mount ${path}.`,
+          what: `${link} leads to ${to} by a link`,
+          hint: `Mount it there instead: remove the link, write "${to} ${link} none bind 0 0" to /etc/fstab, then mkdir ${link} and mount ${link}.`,
         }),
       ),
-    ),
+      ...unmountedDirectories(host, facts).map((path) =>
+        finding('error', host.name, {
+          what: `the disk for ${path} is not mounted`,
+          hint: `mount ${path}; what is there now and still needed goes onto the disk first, while no daemon runs. To do without that disk, take it out of /etc/fstab, or delete its mount unit, and run systemctl daemon-reload.`,
+        }),
+      ),
+    ]),
 };
 
-/** Those that the host's daemons use, and that are links. */
-export function movedDirectories({ roles }: Host, facts: Facts): NonNullable<Facts['moved']> {
-  const used = [OPT, VAR, '/var/lib/kubelet', containerdPlace(facts).root, ...(roles.includes('etcd') ? [DATA] : [])];
-  return (facts.moved ?? []).filter(({ path }) => used.includes(path));
+const usedOn = ({ roles }: Host, facts: Facts): string[] => [
+  ...[OPT, VAR, '/var/lib/kubelet', containerdPlace(facts).root],
+  ...(roles.includes('etcd') ? [DATA] : []),
+];
+
+/** Those that the host's daemons use, and that lie behind links. */
+export const movedDirectories = (host: Host, facts: Facts): NonNullable<Facts['moved']> =>
+  (facts.moved ?? []).filter(({ path }) => usedOn(host, facts).includes(path));
+
+/** Where a disk is missing for what they use. One that is mounted through a link is listed by another name. */
+export function unmountedDirectories(host: Host, facts: Facts): string[] {
+  const direct = usedOn(host, facts).filter((used) => !facts.moved?.some(({ path }) => path === used));
+  return [...new Set(facts.unmounted)].filter((point) => direct.some((used) => `${used}/`.startsWith(`${point}/`)));
 }

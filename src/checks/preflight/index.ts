@@ -27,6 +27,7 @@ import { list, type PreflightCheck, type PreflightContext } from './preflight.ts
 import { reachability } from './reachability.ts';
 import { resolver } from './resolver.ts';
 import { selinux } from './selinux.ts';
+import { slipwayVersion } from './slipway-version.ts';
 import { sudo } from './sudo.ts';
 import { swap } from './swap.ts';
 import { sysctls } from './sysctls.ts';
@@ -37,6 +38,7 @@ export const preflightChecks: readonly PreflightCheck[] = [
   architecture,
   initSystem,
   cloudInit,
+  slipwayVersion,
   identity,
   hostname,
   clock,

@@ -35,6 +35,8 @@ export interface PreflightContext {
   sysctlsOn(host: string): Readonly<Record<string, string>>;
   /** The pods that run on this host and ask its DNS cache; none for a run that leaves the cache where it is. */
   dnsCachePods(host: string): readonly string[];
+  /** Of the Slipway that asks, where it is about to change hosts. */
+  ownVersion?: string;
   /** What was tried between hosts; undefined where nothing was. */
   network?: Measured | undefined;
 }

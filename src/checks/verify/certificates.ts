@@ -1,6 +1,7 @@
 import { groupBy } from '../../base/group.ts';
 import { DAY } from '../../base/time.ts';
 import { count } from '../../base/words.ts';
+import { KUBELET_IDENTITY } from '../../components/kubelet.ts';
 import type { Host } from '../../config/cluster.ts';
 import { signsElsewhere } from '../../pki/rotation.ts';
 import type { CertificateSpec } from '../../pki/types.ts';
@@ -85,14 +86,26 @@ function endings(context: CheckContext): Ending[] {
   const leaves = asked(context).flatMap((host) => {
     const held = heldIn(context.seen(host)!);
     return wantedOn(context, host).flatMap((certificate) => {
-      const { notAfter } = held(certificate);
-      const hint = signsElsewhere(inventory.authorities[certificate.authority])
-        ? 'slipway certs requests writes what must be signed for it'
-        : 'slipway certs renew';
-      return notAfter === undefined ? [] : [{ name: certificate.name, host: host.name, notAfter, hint }];
+      const { path, notAfter } = held(certificate);
+      if (notAfter === undefined) return [];
+      return [{ name: certificate.name, host: host.name, notAfter, hint: wayToRenew(context, certificate, { path, notAfter }) }];
     });
   });
   return [...authorities, ...leaves];
+}
+
+function wayToRenew(
+  { inventory, now }: CheckContext,
+  { authority: name }: CertificateSpec,
+  held: { path: string; notAfter: number },
+): string {
+  const authority = inventory.authorities[name];
+  // Another one would end at the same moment.
+  if (authority !== undefined && held.notAfter >= authority.notAfter) return `slipway certs rotate-ca ${name}`;
+  if (signsElsewhere(authority)) return 'slipway certs requests writes what must be signed for it';
+  if (held.path === KUBELET_IDENTITY && held.notAfter > now)
+    return 'the kubelet renews it by itself, and has not: see kubectl get csr, then systemctl restart kubelet there';
+  return 'slipway certs renew';
 }
 
 function date(time: number): string {

@@ -3,8 +3,8 @@ import { ETCDCTL } from '../../components/etcd.ts';
 import { flagReplacing } from '../../components/kube-apiserver.ts';
 import { failing, notTried, verdict, type VerifyCheck } from './verify.ts';
 
-/** How a value begins that the API server encrypted: provider, version, key (k8s.io/apiserver, storage/value/encrypt). */
-const ENCRYPTED = /^k8s:enc:(\w+):v\d+:/;
+/** How a value begins that the API server encrypted: provider, version, key (k8s.io/apiserver, storage/value/encrypt). etcdctl may have told of a retry before. */
+const ENCRYPTED = /^k8s:enc:(\w+):v\d+:/m;
 
 export const encryption: VerifyCheck = {
   id: 'encryption',
@@ -22,7 +22,7 @@ export const encryption: VerifyCheck = {
       flagReplacing(cluster, 'encryption-key') !== undefined
         ? 'in your own --encryption-provider-config, the first provider for secrets must be another than identity; then rewrite all Secrets'
         : 'kube-apiserver needs --encryption-provider-config: slipway apply puts it back; then rewrite all Secrets';
-    if (/^k8s/.test(said))
+    if (/^k8s/m.test(said))
       return verdict([failing([], 'a new Secret is stored in etcd as it is, not encrypted', { hint })], { message: '' });
     return verdict(
       [

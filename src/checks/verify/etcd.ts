@@ -26,6 +26,7 @@ const statusesSchema = z.array(
     Status: z.object({
       leader: z.coerce.string().optional(),
       dbSize: z.number(),
+      dbSizeInUse: z.number().optional(),
       dbSizeQuota: z.number().optional(),
       errors: z.array(z.string()).optional(),
     }),
@@ -42,7 +43,7 @@ export const etcd: VerifyCheck = {
     if (!isControlPlane(host)) return own;
     // The members as its API server sees them, wherever they run.
     return `${own ?? ''}
-echo '@members'; ${ETCDCTL} --command-timeout=5s member list -w json
+echo '@members'; ${ETCDCTL} --command-timeout=5s member list -w json 2>/dev/null
 echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w json 2>/dev/null`;
   },
   run(context) {
@@ -147,7 +148,7 @@ function nameOf({ name, peerURLs, isLearner }: Members[number], hosts: readonly 
 
 function statusFindings(statuses: Statuses): VerifyFinding[] {
   const leaders = new Set(statuses.map(({ Status }) => Status.leader ?? '0'));
-  const findings = statuses.flatMap(({ Endpoint, Status: { errors = [], dbSize, dbSizeQuota } }) => [
+  const findings = statuses.flatMap(({ Endpoint, Status: { errors = [], dbSize, dbSizeInUse = 0, dbSizeQuota } }) => [
     ...(errors.length > 0
       ? [
           failing([], `etcd at ${Endpoint} says: ${errors.join(', ')}`, {
@@ -158,7 +159,10 @@ function statusFindings(statuses: Statuses): VerifyFinding[] {
     ...(dbSizeQuota && dbSize / dbSizeQuota > FULL
       ? [
           warning([], `the database of etcd at ${Endpoint} has used ${Math.round((dbSize / dbSizeQuota) * 100)} % of its quota`, {
-            hint: 'etcdctl defrag, one member at a time',
+            hint:
+              dbSizeInUse / dbSizeQuota > FULL
+                ? 'that much is in use, and no defragmentation frees it: delete objects, or raise quota-backend-bytes in components.etcd.args'
+                : 'etcdctl defrag --command-timeout=30m, one member at a time',
           }),
         ]
       : []),

@@ -1,10 +1,11 @@
 import { count } from '../../base/words.ts';
-import { failing, verdict, type VerifyCheck } from './verify.ts';
+import { wrongClocks } from '../preflight/clock.ts';
+import { failing, verdict, warning, type VerifyCheck } from './verify.ts';
 
 export const hosts: VerifyCheck = {
   id: 'hosts',
   title: 'Every host answers',
-  run({ cluster, unread, unreachable }) {
+  run({ cluster, facts, statesAreCurrent, unread, unreachable }) {
     const silent = [
       ...unread.map(({ host: { name }, ...rest }) => ({ name, ...rest })),
       ...Object.entries(unreachable).map(([name, why]) => ({ name, why })),
@@ -12,7 +13,11 @@ export const hosts: VerifyCheck = {
     const findings = silent.map(({ name, why, hint = 'is it up, and does the network to it work?' }: Silent) =>
       failing(name, withoutName(why, name), { hint }),
     );
-    return verdict(findings, { message: count(cluster.hosts.length, 'host') });
+    // To such a host certificates are not valid yet, or no more, and nothing else says why. A run has looked before it began.
+    const clocks = (statesAreCurrent ? wrongClocks({ cluster, hosts: facts }) : [])
+      .filter(({ severity }) => severity === 'error')
+      .map(({ hosts: where, what, hint }) => warning(where, what, { hint }));
+    return verdict([...findings, ...clocks], { message: count(cluster.hosts.length, 'host') });
   },
 };
 

@@ -1,6 +1,6 @@
 import { quote } from '../../base/quote.ts';
 import { KUBECTL } from '../../components/topology.ts';
-import { whyNoPause } from './trial.ts';
+import { EXEMPT, whyNoPause } from './trial.ts';
 import { CONTAINER_STATE, failing, MESSAGE, notTried, unquoted, verdict, type VerifyCheck } from './verify.ts';
 
 /** One that may do nothing says that it is well. An API server makes the roles of Kubernetes anew when it starts. */
@@ -15,13 +15,18 @@ export const scheduling: VerifyCheck = {
   work: (
     { namespace },
     { patience },
-  ) => `timeout ${patience + 5} ${KUBECTL} -n ${quote(namespace)} wait --for=condition=Available deployment/scheduled --timeout=${patience}s >/dev/null 2>&1 && echo available
+  ) => `timeout ${patience + 5} ${KUBECTL} -n ${quote(namespace)} wait --for=condition=Available deployment/scheduled --timeout=${patience}s >/dev/null 2>&1 && echo available ||
+  ${KUBECTL} -n ${quote(namespace)} get deployment/scheduled --request-timeout=10s -o go-template='{{range .status.conditions}}{{if eq .type "ReplicaFailure"}}denied${MESSAGE}{{"\\n"}}{{end}}{{end}}'
 ${KUBECTL} -n ${quote(namespace)} get pods -l app=scheduled --request-timeout=10s -o go-template='{{range .items}}pod {{with .spec.nodeName}}{{.}}{{else}}-{{end}} {{urlquery .status.phase}}{{range .status.conditions}}{{if and (eq .type "PodScheduled") (eq .status "False")}}${MESSAGE}{{end}}{{end}}{{range .status.containerStatuses}}${CONTAINER_STATE}{{end}}{{"\\n"}}{{end}}'`,
   run({ trial }) {
     if (trial.observer === undefined) return notTried(trial.problem ?? 'there is no trial');
     const lines = (trial.work['scheduling'] ?? '').trim().split('\n').map(unquoted);
     const [, node, why = ''] = lines.map((line) => /^pod (\S+) (.*)$/.exec(line)).find((match) => match !== null) ?? [];
     if (lines.includes('available')) return verdict([], { message: `on ${node ?? 'a node'}` });
+    const denied = lines.find((line) => line.startsWith('denied '))?.slice('denied '.length);
+    // A controller manager that has lost its roles is denied too.
+    if (node === undefined && denied !== undefined && !/cannot create resource/.test(denied))
+      return verdict([failing([], 'the cluster admits no pod of a Deployment', { hint: EXEMPT, evidence: denied })], { message: '' });
     if (node === undefined)
       return verdict([failing([], 'nobody makes the pods of a Deployment', { hint: whoDoesIt('kube-controller-manager') })], {
         message: '',

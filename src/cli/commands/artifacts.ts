@@ -110,7 +110,7 @@ async function neededBy(given: Readonly<Record<string, unknown>>, io: Io): Promi
       .filter((entry) => entry.arch === arch)
       .map(({ name, version, files }): Artefact => ({ name, version, arch, files: Object.keys(files) })),
   ]);
-  const store = storeFor(cluster, { clusterFile, env: io.env, onWarning: fetchWarning(io) });
+  const store = storeFor(cluster, { clusterFile, env: io.env, secrets: io.secrets, onWarning: fetchWarning(io) });
   return { cluster, options, store, lockPath, lock: before, artefacts };
 }
 

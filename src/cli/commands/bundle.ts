@@ -186,7 +186,7 @@ async function artefactParts(
   // A cluster file that installs from a bundle says nothing about where the bundle comes from.
   const artifacts =
     bundlePathOf(cluster) === undefined ? cluster.artifacts : { ...cluster.artifacts, source: 'auto' as const, overrides: {} };
-  const store = storeFor({ artifacts }, { clusterFile, env: io.env, onWarning: fetchWarning(io) });
+  const store = storeFor({ artifacts }, { clusterFile, env: io.env, secrets: io.secrets, onWarning: fetchWarning(io) });
   const wanted = archs.flatMap((arch) => artefactsOf(cluster, arch));
   const locked = await store.resolve(wanted, { onProgress: progress.onProgress, signal });
   return locked.map((entry) => ({ store, locked: entry }));

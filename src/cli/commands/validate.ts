@@ -1,5 +1,6 @@
 import { componentVersions } from '../../artifacts/catalogue.ts';
 import { gatherErrors, SlipwayErrors, type Where } from '../../base/errors.ts';
+import { count } from '../../base/words.ts';
 import { loadCluster } from '../../config/load.ts';
 import type { LoadedCluster } from '../../config/parse.ts';
 import type { Warning } from '../../config/problem.ts';
@@ -22,7 +23,7 @@ export const validate: Handler = async ({ options: given }, io) => {
       text: () =>
         [
           ...all.map(({ message, where, hint }) => `warning: ${position(where, options.file)}: ${message}${hint ? ` (${hint})` : ''}`),
-          `${options.file} is valid: cluster ${cluster.name}, Kubernetes ${cluster.kubernetes.version}, ${cluster.hosts.length} hosts (${roles('control-plane')} control plane, ${roles('worker')} worker).`,
+          `${options.file} is valid: cluster ${cluster.name}, Kubernetes ${cluster.kubernetes.version}, ${count(cluster.hosts.length, 'host')} (${roles('control-plane')} control plane, ${roles('worker')} worker).`,
         ].join('\n'),
       data: { apiVersion: 'slipway.dev/v1', kind: 'Validation', valid: true, cluster, warnings: all },
     }),

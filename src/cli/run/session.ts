@@ -73,6 +73,7 @@ export async function withSession(
     open = await openCluster({
       ...{ loaded, verb, limit, given: options.limit, file: options.file, skipCheck: options.skipCheck },
       env: io.env,
+      secrets: io.secrets,
       emit,
       stop: interrupt.signal,
       operator: `${localUser().username}@${hostname()}`,

@@ -1,4 +1,5 @@
 import { contains, dnsAddressIn, isIPv4, isIPv6, rangeOf } from '../addresses.ts';
+import type { ArtifactsConfig } from '../cluster.ts';
 import type { Problem } from '../problem.ts';
 import { LOCAL_BACKUPS } from '../schema.ts';
 import { withoutComments } from '../syntax.ts';
@@ -130,23 +131,44 @@ const backupsOutlast: Rule = {
     ),
 };
 
+/** The mirrors of release files, each with its place in the file. */
+const mirrorsIn = ({
+  source,
+  overrides,
+}: ArtifactsConfig): { path: string[]; mirror: string; user?: string | undefined; insecure?: boolean }[] =>
+  [
+    { path: ['source'], origin: source },
+    ...Object.entries(overrides).map(([name, origin]) => ({ path: ['overrides', name], origin })),
+  ].flatMap(({ path, origin }) =>
+    typeof origin === 'object' && 'mirror' in origin ? [{ ...origin, path: ['spec', 'artifacts', ...path] }] : [],
+  );
+
 const mirrorsEncrypted: Rule = {
   needs: ['artifacts'],
-  check: ({ artifacts: { source, overrides } }) => {
-    const origins = [
-      { path: ['source'], origin: source },
-      ...Object.entries(overrides).map(([name, origin]) => ({ path: ['overrides', name], origin })),
-    ];
-    return origins.flatMap(({ path, origin }): Problem[] => {
-      if (typeof origin !== 'object' || !('mirror' in origin) || !isOpen(origin.mirror)) return [];
+  check: ({ artifacts }) =>
+    mirrorsIn(artifacts).flatMap(({ path, mirror, user, insecure }): Problem[] => {
+      if (!isOpen(mirror)) return [];
       const problem = {
-        path: ['spec', 'artifacts', ...path, 'mirror'],
-        message: `${origin.mirror} is not encrypted: whoever is on the way can change the programs that hosts run as root`,
+        path: [...path, 'mirror'],
+        message: `${mirror} is not encrypted: whoever is on the way can change the programs that hosts run as root${user === undefined ? '' : ', and read the password'}`,
       };
-      return origin.insecure
+      return insecure
         ? [{ ...problem, hint: 'Keep cluster.lock in version control: what it knows cannot be changed.', warning: 'MIRROR_INSECURE' }]
         : [{ ...problem, hint: 'Use https; or, on a network that you trust, add insecure: true.' }];
-    });
+    }),
+};
+
+const oneMirrorLogin: Rule = {
+  needs: ['artifacts'],
+  check: ({ artifacts }) => {
+    const [first, ...others] = mirrorsIn(artifacts).filter(({ user }) => user !== undefined);
+    return others
+      .filter(({ mirror }) => new URL(mirror).origin !== new URL(first!.mirror).origin)
+      .map(({ path, mirror }) => ({
+        path: [...path, 'user'],
+        message: `${mirror} would be sent the password of ${first!.mirror}`,
+        hint: 'There is one SLIPWAY_MIRROR_PASSWORD: mirrors with a user must be on one server.',
+      }));
   },
 };
 
@@ -241,6 +263,7 @@ export const serviceRules: readonly Rule[] = [
   hubByItsName,
   bundleHasAll,
   mirrorsEncrypted,
+  oneMirrorLogin,
   registryMirrorsEncrypted,
   corefileIsAll,
   corefileHasDomain,

@@ -1,4 +1,5 @@
 import { quote } from '../../base/quote.ts';
+import { scriptOf } from '../../base/scripts.ts';
 import { isNode, KUBECTL, leasesInEtcd, nodeAddress } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
@@ -42,9 +43,10 @@ function forgetScript(context: Context, { host, dead }: { host: Host; dead: bool
   return [
     ...(dead ? [refuseKubelet(context, host)] : []),
     detachVolumes(host.name),
-    `${KUBECTL} delete node ${quote(host.name)} --ignore-not-found`,
+    `${KUBECTL} delete node ${quote(host.name)} --ignore-not-found --wait=false`,
     // The API would do it a minute later. Until then Services lead to pods that are gone, those of the DNS too.
     ...(dead ? [deletePods(host.name)] : []),
     ...(leasesInEtcd(context.cluster) ? [forgetLease(nodeAddress(host))] : []),
+    scriptOf('phases/node-is-gone', { KUBECTL, NODE: host.name }),
   ].join('\n');
 }

@@ -11,7 +11,6 @@ import { node } from '../../components/node.ts';
 import {
   controlPlanes,
   etcdClientUrl,
-  etcdMembers,
   isControlPlane,
   isEtcdMember,
   KUBECTL,
@@ -24,7 +23,7 @@ import { reasonFor } from '../../engine/actions/index.ts';
 import { wantedDigest } from '../../engine/plan.ts';
 import { KEPT } from '../../engine/state.ts';
 import { stepId, waiting, type Desired, type WaitAction } from '../../engine/step.ts';
-import { quorumOf } from '../../view/members.ts';
+import { isLearner, quorumOf, votersOf } from '../../view/members.ts';
 import { runningOn } from '../../view/running.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { foreignUnits } from '../foreign/units.ts';
@@ -81,7 +80,7 @@ export function oneByOne(context: Context): (installation: Installation) => Desi
 function takesApiAway(context: Context, turns: readonly Host[]): boolean {
   const there = (hosts: readonly Host[], component: Component): number =>
     hosts.filter((host) => turns.includes(host) || serves(context, host, unitOf(component))).length;
-  const members = etcdMembers(context.cluster);
+  const members = votersOf(context);
   const sparesServer = there(controlPlanes(context.cluster), kubeApiserver) > 1;
   const sparesMember = there(members, etcd) > quorumOf(members.length);
   return turns
@@ -217,7 +216,7 @@ function gate(context: Context, { host, component }: Installation, trials: reado
  * the change itself took the quorum away, and so may the way back.
  */
 function holdsQuorum(context: Context, host: Host): Pick<WaitAction, 'indispensable'> {
-  const members = etcdMembers(context.cluster);
+  const members = votersOf(context);
   const quorum = quorumOf(members.length);
   const others = members.filter(({ name }) => name !== host.name);
   if (others.filter((other) => serves(context, other, unitOf(etcd))).length < quorum) return {};
@@ -259,9 +258,11 @@ function healthOf(context: Context, host: Host, component: Component): string {
   if (component === kubeApiserver) return apiServes(context, host);
   const unit = running(unitOf(component));
   if (component === etcd) {
-    // Members that are not there do not keep the others from their turn.
+    // Members that are not there do not keep the others from their turn, and a learner never calls itself healthy.
     const members = context.cluster.hosts
-      .filter((other) => other.name === host.name || (isEtcdMember(other) && serves(context, other, unitOf(etcd))))
+      .filter(
+        (other) => other.name === host.name || (isEtcdMember(other) && !isLearner(context, other) && serves(context, other, unitOf(etcd))),
+      )
       .map(etcdClientUrl);
     return `${unit}
 ${etcdctlOfMember(quote(members.join(',')))} --command-timeout=5s endpoint health || { echo ${quote(`${unitOf(etcd)} runs, and is not healthy`)}; exit 1; }

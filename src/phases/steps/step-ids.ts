@@ -37,6 +37,8 @@ export const revivedStep = (host: Named, part: 'servers' | 'node'): StepId => st
 export const remadeStep = (host: Named, component: Named): StepId => stepId(host.name, component.name, 'remade');
 /** One that was stopped is up, with the settings that it had. */
 export const runsAgainStep = (host: Named, component: Named): StepId => stepId(host.name, component.name, 'runs-again');
+/** etcd, which had used up its quota, takes writes again. */
+export const spaceStep = (host: Named): StepId => stepId(host.name, 'etcd', 'space');
 /** The new member of etcd votes, and answers clients. `by`: the control plane that sees to it. */
 export const promotedStep = (by: Named, host: Named): StepId => stepId(by.name, 'etcd', `promote-${host.name}`);
 /** The load balancer of the host has read its list again. */

@@ -9,6 +9,7 @@ import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import type { Desired } from '../../engine/step.ts';
 import { oldest } from '../context/versions.ts';
+import { isLearner } from '../../view/members.ts';
 import { runningOn } from '../../view/running.ts';
 import { snapshotName, snapshots, SNAPSHOTS, versionBefore, versionsRunning } from '../../view/upgrades.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
@@ -24,7 +25,7 @@ export const saveEtcd: Phase<Context> = {
   summary: 'Waits until every host has all that it needs, and saves a snapshot of etcd on one member, proven as that of a backup is.',
   plan(context): Desired[] {
     const planned = plannedHosts(context);
-    const host = planned.find((each) => isEtcdMember(each) && hasUnit(context, each, `${etcd.name}.service`));
+    const host = planned.find((each) => isEtcdMember(each) && hasUnit(context, each, `${etcd.name}.service`) && !isLearner(context, each));
     if (host === undefined || (context.upgrading === undefined && !planned.some((each) => getsOtherEtcd(context, each)))) return [];
     const to = context.versions.kubernetes;
     const running = versionsRunning(context);

@@ -1,6 +1,6 @@
 import { SlipwayError } from '../../base/errors.ts';
 import { list } from '../../base/words.ts';
-import { movedDirectories } from '../../checks/preflight/directories.ts';
+import { movedDirectories, unmountedDirectories } from '../../checks/preflight/directories.ts';
 import { isNode } from '../../components/topology.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
 import { ours } from '../../phases/reset/ours.ts';
@@ -16,11 +16,13 @@ export function lookBeforeGivingBack(context: Context, { emit }: Pick<OpenCluste
     const facts = context.facts[host.name];
     if (facts === undefined || ours(context, host, 'path').length === 0) continue;
     const warn = (message: string, hint: string): void => emit({ code: 'warning', host: host.name, message, hint });
-    for (const { path, to } of movedDirectories(host, facts))
+    for (const { path, to } of movedDirectories(host, facts).filter((one) => one.link === one.path))
       warn(
         `${path} leads to ${to} by a link, and only the link goes: data and keys stay there, and volumes of pods stay mounted`,
         'reboot the host before you delete anything there',
       );
+    for (const path of unmountedDirectories(host, facts))
+      warn(`the disk for ${path} is not mounted: what is on it stays`, `where the cluster has used it, mount ${path} first`);
     // Whoever came later has found ours at the usual place.
     if (!isNode(host) || facts.containerdBeside) continue;
     const guests = ours(context, host, 'namespace').filter((name) => name !== 'k8s.io' && /^[\w.-]{1,76}$/.test(name));

@@ -2,6 +2,7 @@ import { SlipwayError } from '../../base/errors.ts';
 import { list, several } from '../../base/words.ts';
 import type { Component } from '../../components/component.ts';
 import { etcd } from '../../components/etcd.ts';
+import { API_SERVER_UNIT } from '../../components/kube-apiserver.ts';
 import { kubelet } from '../../components/kubelet.ts';
 import { controlPlanes, etcdMembers, isServer } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
@@ -60,8 +61,7 @@ export function refuseWithoutFounders(steps: readonly Step[], context: Context):
   const planned = plannedHosts(context);
   const ids = new Set(steps.map(({ id }) => id));
   const starts = (component: Component): boolean => planned.some((host) => ids.has(unitStep(host, component)));
-  const isLeftOut = (host: Host): boolean =>
-    !planned.includes(host) && isBare(context, host) && !hasUnit(context, host, 'kube-apiserver.service');
+  const isLeftOut = (host: Host): boolean => !planned.includes(host) && isBare(context, host) && !hasUnit(context, host, API_SERVER_UNIT);
   const members = etcdMembers(context.cluster);
   const absent = members.filter(isLeftOut);
   const quorum = quorumOf(members.length);

@@ -1,3 +1,4 @@
+import { ownVersion } from '../../base/package-root.ts';
 import { preflightContext } from '../../checks/preflight/context.ts';
 import { preflight as judge, preflightChecks, preflightError } from '../../checks/preflight/index.ts';
 import { pathMtu } from '../../checks/preflight/path-mtu.ts';
@@ -38,7 +39,7 @@ export function runPreflight(
   const { limit } = context;
   const checks = preflightChecks.filter(({ id }) => !skipCheck.includes(id));
   for (const id of skipCheck) emit({ code: 'warning', message: `the check ${id} is skipped, as asked for` });
-  const findings = judge(preflightContext(context, network), checks).filter(
+  const findings = judge({ ...preflightContext(context, network), ownVersion: ownVersion() }, checks).filter(
     ({ hosts }) => limit === undefined || hosts.length === 0 || hosts.some((host) => limit.includes(host)),
   );
   for (const { severity, hosts, what, hint } of findings) {

@@ -1,6 +1,7 @@
 import { SlipwayError } from '../../base/errors.ts';
 import { list } from '../../base/words.ts';
 import { etcd } from '../../components/etcd.ts';
+import { kubeApiserver } from '../../components/kube-apiserver.ts';
 import { etcdMembers, isEtcdMember, isServer, servers } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Plan } from '../../engine/plan.ts';
@@ -9,15 +10,17 @@ import { plannedHosts, wasRead, type Context } from '../../phases/context/contex
 import type { Removal } from '../../phases/remove/removal.ts';
 import { cautions } from '../../phases/reset/limited.ts';
 import { serves } from '../../phases/rollout/turn.ts';
-import { promotedStep, unitStep } from '../../phases/steps/step-ids.ts';
+import { promotedStep, spaceStep, unitStep } from '../../phases/steps/step-ids.ts';
 import {
   healthyMembers,
   knownMembers,
+  lacksSpace,
   lostMember,
   MEMBER_HEALTH,
   peerUrl,
   quorumOf,
   refuseSplitEtcd,
+  votersOf,
   type KnownMembers,
 } from '../../view/members.ts';
 import { refuseUnsafe } from './leaving.ts';
@@ -54,7 +57,7 @@ export function refuseRestartAtTheEdge(steps: readonly Step[], context: Context)
   const planned = plannedHosts(context);
   const restarted = planned.find((host) => serving(host) && steps.some(({ id }) => id === unitStep(host, etcd)));
   if (restarted === undefined) return;
-  const members = etcdMembers(context.cluster);
+  const members = votersOf(context);
   const there = members.filter((member) => planned.includes(member) || serving(member));
   const quorum = quorumOf(members.length);
   if (there.length === members.length || there.length !== quorum) return;
@@ -68,6 +71,23 @@ export function refuseRestartAtTheEdge(steps: readonly Step[], context: Context)
       hint: `etcd has ${members.length} members and needs ${quorum}: bring ${list(away)} back, or take it out (slipway remove ${away[0]!} --dead), and run the command again`,
     },
   );
+}
+
+/** While etcd takes no writes no member calls itself healthy, and an API server that starts does not get ready. Throws ETCD_FULL (refused). */
+export function refuseRestartWithoutSpace(steps: readonly Step[], context: Context): void {
+  const members = etcdMembers(context.cluster);
+  const full = members.find((host) => lacksSpace(context, host));
+  if (full === undefined) return;
+  const ids = new Set(steps.map(({ id }) => id));
+  const restarts = (host: Host): boolean =>
+    [etcd, kubeApiserver].some((component) => ids.has(unitStep(host, component)) && serves(context, host, `${component.name}.service`));
+  if (members.some((host) => ids.has(spaceStep(host))) || !servers(context.cluster).some(restarts)) return;
+  throw new SlipwayError('etcd has used up its quota (NOSPACE): what is restarted now would not serve again', {
+    code: 'ETCD_FULL',
+    category: 'refused',
+    where: { host: full.name },
+    hint: 'slipway repair makes room. Where that does not last, delete objects first, which the API still does; a higher quota can be applied afterwards',
+  });
 }
 
 /** The hosts that a plan makes members of etcd, in their order. */

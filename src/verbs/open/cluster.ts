@@ -66,6 +66,8 @@ export interface OpenOptions extends Pick<OpenCluster, 'file' | 'emit' | 'stop'>
   given?: readonly string[];
   skipCheck?: readonly string[];
   env: Environment;
+  /** The variables with passwords, which `env` lacks. */
+  secrets?: Environment;
   /** `user@machine`, for others who find the hosts locked. */
   operator: string;
   /** Asked for the passphrase of a state directory that is encrypted. */
@@ -81,6 +83,7 @@ export async function openCluster({
   given = [],
   skipCheck = [],
   env,
+  secrets,
   operator,
   passphrase,
   ...by
@@ -91,7 +94,7 @@ export async function openCluster({
   const { cluster, locate, warnings } = loaded;
   const clusterFile = resolve(file);
   const state = await openAnyState(stateDirectory(clusterFile, cluster.name), { cluster: cluster.name, passphrase });
-  const store = storeFor(cluster, { clusterFile, env, onWarning: (warning) => emit({ code: 'warning', ...warning }) });
+  const store = storeFor(cluster, { clusterFile, env, secrets, onWarning: (warning) => emit({ code: 'warning', ...warning }) });
   const bundle = bundleOf(cluster, { clusterFile, env });
   const render = loadTemplates();
   const fleet = createFleet(await targetsOf(cluster), { prompts, signal: stop, log });

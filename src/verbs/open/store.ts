@@ -26,11 +26,11 @@ export function lockPathOf(clusterFile: string): string {
 /** The artefacts of a cluster file: its source, its lock, this user's cache. Whoever carried a bundle could have changed it: only the lock vouches for it. */
 export function storeFor(
   cluster: Pick<Cluster, 'artifacts'>,
-  { clusterFile, env, onWarning }: ClusterPlace & { onWarning?: OnWarning },
+  { clusterFile, env, secrets, onWarning }: ClusterPlace & { secrets?: Environment | undefined; onWarning?: OnWarning },
 ): Store {
   return createStore({
     cacheDirectory: defaultCacheDirectory(env),
-    source: sourceFor(sourceConfig(cluster, env), env, onWarning),
+    source: sourceFor(sourceConfig(cluster, env), env, { onWarning, password: secrets?.['SLIPWAY_MIRROR_PASSWORD'] }),
     lockPath: lockPathOf(clusterFile),
     lockedOnly: bundlePathOf(cluster) !== undefined,
   });

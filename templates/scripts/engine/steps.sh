@@ -10,7 +10,7 @@
 # was done is flushed once, at the end; on ext4 and XFS that takes along all names which were given before on the same file system.
 #
 # ID is the run. WAIT is `wait` where a later run has to let this one finish, and `end` where it may end it. RUN, VAR and OPT are our directories, RECORD
-# is the list of what was done.
+# is the list of what was done, and VERSION that of this Slipway, which the host keeps for older ones to see.
 
 exec 2>&1
 umask 022
@@ -73,6 +73,7 @@ note() {
   s_append "$s_f" "$s_e"
 }
 s_log() { [ ! -d "$VAR/before" ] || printf '{"run":"%s","step":"%s","result":"%s"}\n' "$ID" "$1" "$2" >>"$VAR/journal.ndjson"; }
+s_sign() { read -r s_x <"$VAR/version" && [ "$s_x" = "$VERSION" ] || echo "$VERSION" >"$VAR/version"; }
 s_change=
 s_unless_stopped() { [ ! -e "$RUN/stop" ] || { s_report stopped "$1"; exit 0; }; }
 s_begin() {
@@ -82,6 +83,6 @@ s_begin() {
 s_end() {
   [ "$2" = 0 ] || { s_log "$3" failed; [ -z "$s_change" ] || s_undo "$1"; s_report failed "$1"; exit 0; }
   [ -z "$s_change" ] || s_recall "$1" "$3"
-  [ ! -d "$VAR/before" ] || printf '%s %s\n' "$4" "$3" >>"$RECORD"
+  [ ! -d "$VAR/before" ] || { printf '%s %s\n' "$4" "$3" >>"$RECORD"; s_sign 2>/dev/null; }
   s_log "$3" done; s_report done "$1"
 }

@@ -10,7 +10,7 @@ f_fixed='/opt/slipway /var/lib/slipway /var/lib/etcd /var/lib/kubelet /var/lib/c
 # One-line files that are facts themselves.
 f_files='/proc/sys/kernel/hostname /proc/1/comm /proc/1/stat /proc/uptime /etc/machine-id /sys/class/dmi/id/product_uuid
 /proc/sys/kernel/random/boot_id /run/systemd/container /sys/fs/selinux/enforce /proc/sys/fs/inotify/max_user_instances
-/sys/fs/cgroup/cgroup.controllers /sys/module/zfs/version'
+/sys/fs/cgroup/cgroup.controllers /sys/module/zfs/version /var/lib/slipway/version'
 f_any='vxlan|overlay|br_netfilter|wireguard|ip_vs|nf_tables'
 f_commands='apt-get dnf yum zypper tar gzip zstd base64 sha256sum flock head find sed grep awk mount umount nsenter unshare
 modprobe sysctl systemctl journalctl useradd getent runuser setsid ip ss iptables ip6tables iptables-save
@@ -105,9 +105,11 @@ for f_p in $f_directories; do
   case " $f_dirs " in *" $f_e "*) ;; *) f_dirs="$f_dirs $f_e" ;; esac
 done
 stat -f -c 'size %n %S %a %b %T' $f_dirs
+f_mounted=' '
 while read -r f_d f_p f_v f_options f_rest; do
-  case " $f_directories /usr /var " in
+  case " $f_directories /usr /var $f_fixed " in
     *" $f_p "*)
+      f_mounted="$f_mounted$f_p "
       for f_o in ro noexec; do case ,$f_options, in *,$f_o,*) f_v="$f_v $f_o" ;; esac; done
       f_say "mount $f_p" "$f_v" ;;
   esac
@@ -115,7 +117,16 @@ done </proc/self/mounts
 for f_p in $f_fixed; do
   f_e=$f_p
   while [ -n "$f_e" ] && [ ! -L "$f_e" ]; do f_e=${f_e%/*}; done
-  [ -z "$f_e" ] || f_say "moved $f_p" "$(readlink -f "$f_p")"
+  [ -z "$f_e" ] || f_say "moved $f_p $f_e" "$(readlink -f "$f_e")"
+done
+# What is to be mounted at one of them or above, by fstab or by a unit of its own, and is not.
+f_due() {
+  case " $f_fixed " in *" $1 "* | *" $1/"*) ;; *) return ;; esac
+  case $f_mounted in *" $1 "*) ;; *) [ -z "$1" ] || f_say unmounted "$1" ;; esac
+}
+while read -r f_d f_p f_rest || [ -n "$f_d" ]; do case $f_d in '#'*) ;; *) f_due "${f_p%/}" ;; esac; done </etc/fstab
+for f_u in /etc/systemd/system/var*.mount /etc/systemd/system/opt*.mount; do
+  while IFS='=' read -r f_d f_p; do [ "$f_d" != Where ] || f_due "${f_p%/}"; done <"$f_u"
 done
 
 f_section link

@@ -24,7 +24,7 @@ s_prune() {
     }
     s_delete "$LEFT" --wait=false || return
   fi
-  [ -n "$WANTED" ] || { $KUBECTL -n kube-system delete configmap "$RECORD" --ignore-not-found; return; }
+  [ -n "$WANTED" ] || { $KUBECTL -n kube-system delete configmap "$RECORD" --ignore-not-found --wait=false; return; }
   printf '%s\n' "$WANTED" >"$s_f.all"
   s_record "$DIGEST" "$s_f.all"
 }

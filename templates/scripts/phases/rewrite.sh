@@ -5,19 +5,24 @@
 # `s_former` prints KIND/NAMESPACE/NAME of each, which etcdctl has in the line before a value; and `@all` if that was all. Silence must not pass for none.
 s_values() {
   for s_kind in secrets configmaps; do
-    # A namespace at a time: etcd holds an answer in memory, and sends none above 2 GiB.
+    # A hundred at a time: etcd holds an answer in memory, and sends none above 2 GiB.
     s_keys=$(s_etcdctl --command-timeout=300s get --prefix --keys-only "/registry/$s_kind/") || return
-    s_spaces=$(printf '%s\n' "$s_keys" | cut -s -d / -f 4 | uniq) || return
-    for s_space in $s_spaces; do s_etcdctl --command-timeout=300s get --prefix "/registry/$s_kind/$s_space/" || return; done
+    s_from=/registry/$s_kind/
+    # 0 is the sign behind the slash.
+    for s_to in $(printf '%s\n' "$s_keys" | awk 'NF && ++n % 100 == 0') "/registry/${s_kind}0"; do
+      s_etcdctl --command-timeout=300s get "$s_from" "$s_to" || return
+      s_from=$s_to
+    done
   done
   printf '\n@all\n'
 }
 s_former() { s_values | LC_ALL=C grep -a -B 1 -e "^$MARK" -e '^@all$' | LC_ALL=C sed -n 's|^/registry/||p; /^@all$/p'; }
 # Not `replace`, which makes all that an object has its last applied configuration: the next `kubectl apply` would delete what a controller has put there.
+# kubectl is given their names alone: all that they hold may not fit into memory.
 s_pass() {
-  for s_space in $(printf '%s\n' "$s_left" | cut -d / -f 2 | sort -u); do
-    $KUBECTL -n "$s_space" get secrets,configmaps -o json | $KUBECTL patch --type merge -p '{}' -f - 2>&1 >/dev/null || :
-  done
+  printf '%s\n' "$s_left" | sed -E 's|^secrets/|Secret/|; s|^configmaps/|ConfigMap/|
+    s|^(.*)/(.*)/(.*)$|{"apiVersion":"v1","kind":"\1","metadata":{"namespace":"\2","name":"\3"}}|' |
+    $KUBECTL patch --type merge -p '{}' -f - 2>&1 >/dev/null || :
 }
 s_rewrite() {
   s_before='' s_refusals=''

@@ -176,8 +176,8 @@ describe('releases', () => {
 
   test('of a mirror with a password are asked for with it, and nothing shows it', async () => {
     await publish('kubelet');
-    const secret = server.url.replace('//', '//me:hunter2@');
-    const store = storeOf({ mirror: secret, pausesMs: [] });
+    await expect(storeOf({ user: 'me' }).resolve([kubelet])).rejects.toMatchObject({ code: 'ENVIRONMENT_INVALID' });
+    const store = storeOf({ user: 'me', password: 'hunter2', pausesMs: [] });
     const [locked] = await store.resolve([kubelet]);
     expect(locked!.source).toBe(`${server.url}/${kubeletPath}`);
     expect(new Set(server.seen.map(({ authorization }) => authorization))).toEqual(
@@ -424,6 +424,29 @@ describe('an image of a registry', () => {
     for (const blob of [manifest, config, layer]) expect(Buffer.from(await member(`blobs/sha256/${sha256Of(blob)}`))).toEqual(blob);
   });
 
+  test.each([
+    ['that mirror', true],
+    ['another server', false],
+  ])('of a mirror with a password has its token from %s, which is shown the login: %s', async (_, isOwn) => {
+    const other = await releaseServer({});
+    const issuer = isOwn ? server : other;
+    issuer.files.set('token', json({ token: 'let-me-in' }));
+    server.intercept = ({ url, headers }, response) =>
+      !url!.startsWith('/token') &&
+      headers.authorization !== 'Bearer let-me-in' &&
+      Boolean(response.writeHead(401, { 'www-authenticate': `Bearer realm="${issuer.url}/token"` }).end());
+    await storeOf({ user: 'me', password: 'hunter2' })
+      .resolve([coredns])
+      .finally(() => other.close());
+    const logins = issuer.seen.filter(({ path }) => path.includes('token')).map(({ authorization }) => authorization);
+    expect(new Set(logins)).toEqual(new Set([isOwn ? `Basic ${btoa('me:hunter2')}` : undefined]));
+  });
+
+  test('tells how to give a login to a mirror that wants one', async () => {
+    server.intercept = (_, response) => Boolean(response.writeHead(401, { 'www-authenticate': 'Basic realm="mirror"' }).end());
+    await expect(storeOf().resolve([coredns])).rejects.toMatchObject({ hint: expect.stringContaining('SLIPWAY_MIRROR_PASSWORD') });
+  });
+
   test('is refused when a manifest or a layer is not what its digest says', async () => {
     server.files.set(`${base}/manifests/sha256:${sha256Of(manifest)}`, Buffer.from('{}'));
     await expect(storeOf().resolve([coredns])).rejects.toMatchObject({ code: 'ARTIFACT_IMAGE_INVALID' });
@@ -461,9 +484,9 @@ describe('a proxy from the environment', () => {
       httpRequest(request.url!.replace('mirror.example.com', new URL(server.url).host), (reply) => reply.pipe(response)).end();
     });
     await new Promise<void>((done) => proxy.listen(0, '127.0.0.1', done));
-    const environment = { http_proxy: `http://me:p%40ss@127.0.0.1:${(proxy.address() as AddressInfo).port}` };
+    const environment = { http_proxy: `http://me:p%40ss-5%off@127.0.0.1:${(proxy.address() as AddressInfo).port}` };
     expect(await getText('http://mirror.example.com/file', { environment })).toBe('content');
-    expect(asked).toEqual([['http://mirror.example.com/file', `Basic ${Buffer.from('me:p@ss').toString('base64')}`]]);
+    expect(asked).toEqual([['http://mirror.example.com/file', `Basic ${Buffer.from('me:p@ss-5%off').toString('base64')}`]]);
     await closeServer(proxy);
   });
 

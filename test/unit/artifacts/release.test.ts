@@ -102,6 +102,15 @@ describe('the proxy', () => {
   ])('of %s with %j is %s', (url, environment, expected) => {
     expect(proxyFor(new URL(url), environment)?.origin).toBe(expected);
   });
+
+  test.each(['http://CORP\\alice:hunter2@proxy:8080', 'alice:2024/hunter2@proxy', 'http://alice:12?hunter2@proxy'])(
+    'of %s is refused, and its password is not shown',
+    (value) => {
+      expect(() => proxyFor(new URL('https://dl.k8s.io/x'), { HTTPS_PROXY: value })).toThrow(
+        /^HTTPS_PROXY has a user or a password that is not encoded$/,
+      );
+    },
+  );
 });
 
 test('an image reference without a registry or a tag is refused', () => {

@@ -28,6 +28,8 @@ test.each([
   ['apply -f FILE --limit ', ['10.0.0.1', 'w-1', 'w-2']],
   ['apply -f FILE --limit w-1,w', ['w-1,w-1', 'w-1,w-2']],
   ['remove -f FILE w-1 w', ['w-1', 'w-2']],
+  ['remove --file=FILE w', ['w-1', 'w-2']],
+  ['remove --file = FILE w', ['w-1', 'w-2']],
   ['remove -f missing.yaml w', []],
   ['plan --skip-check path', ['path-mtu']],
   ['plan --skip-phase etc', ['etcd']],

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { contextOf } from '../phases/context.ts';
 
-/** Three members with much to give back, of which `a` is this one and leads; and a clock that only their defragmentation moves. */
+/** Three members with much to give back, of which `a` is this one and leads; a learner; and a clock that only their defragmentation moves. */
 const ETCD = `date() { cat "$CLOCK" 2>/dev/null || echo 0; }
 etcdctl() {
   url=$1; shift
   case $* in
-    *'member list'*) printf '%s, started, %s, peer, %s, false\\n' 1 a 1 2 b 2 3 c 3 ;;
+    *'member list'*) printf '%s, started, %s, peer, %s, false\\n' 1 a 1 2 b 2 3 c 3; echo '0, started, l, peer, 0, true' ;;
     *status*) echo "{\\"member_id\\":$url,\\"leader\\":1,\\"revision\\":7,\\"dbSize\\":900000000,\\"dbSizeInUse\\":1000000}" ;;
-    *defrag) now=$(date); echo $((now + TAKES)) >"$CLOCK" ;;
+    *defrag) [ $url != 0 ] || return 1; now=$(date); echo $((now + TAKES)) >"$CLOCK" ;;
   esac
 }
 `;

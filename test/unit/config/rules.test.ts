@@ -394,7 +394,7 @@ const PROBLEMS: [string, string, string[]][] = [
   [
     'a source in another form',
     spec('artifacts: { source: mirror }'),
-    ['4:24 spec.artifacts.source: "mirror" is not allowed here | Allowed: auto, release, go, { mirror, insecure }, { bundle }.'],
+    ['4:24 spec.artifacts.source: "mirror" is not allowed here | Allowed: auto, release, go, { mirror, user, insecure }, { bundle }.'],
   ],
   [
     'a source for something that is no artefact, and in another form',
@@ -402,7 +402,7 @@ const PROBLEMS: [string, string, string[]][] = [
     [
       '4:29 spec.artifacts.overrides.containered: there is no field "containered" here | Did you mean containerd?',
       '4:52 spec.artifacts.overrides.runc.mirror: is missing; it must be a text',
-      '4:54 spec.artifacts.overrides.runc.bundle: there is no field "bundle" here | Fields here: mirror, insecure.',
+      '4:54 spec.artifacts.overrides.runc.bundle: there is no field "bundle" here | Fields here: mirror, user, insecure.',
     ],
   ],
   [
@@ -423,6 +423,13 @@ const PROBLEMS: [string, string, string[]][] = [
     [
       '4:34 spec.artifacts.source.mirror: http://10.0.0.5:8080 is not encrypted: whoever is on the way can change the programs that hosts run as root | Use https; or, on a network that you trust, add insecure: true.',
       '4:89 spec.artifacts.overrides.runc.mirror: http://m.example.com is not encrypted: whoever is on the way can change the programs that hosts run as root | Use https; or, on a network that you trust, add insecure: true.',
+    ],
+  ],
+  [
+    'logins for two servers',
+    spec('artifacts: { source: { mirror: "https://a", user: x }, overrides: { runc: { mirror: "https://b", user: x } } }'),
+    [
+      '4:106 spec.artifacts.overrides.runc.user: https://b would be sent the password of https://a | There is one SLIPWAY_MIRROR_PASSWORD: mirrors with a user must be on one server.',
     ],
   ],
   [

@@ -54,16 +54,21 @@ describe('what it runs', () => {
     const kubectl = join(directory, 'kubectl');
     await writeFile(kubectl, `#!/bin/sh\ncase $1 in get) printf '%s' '${was}' ;; patch) printf '%s' "$7" >${patch} ;; esac\n`);
     await chmod(kubectl, 0o755);
-    const { files } = certificates.declare({ host: { name: 'cp-1', roles: ['control-plane'] } } as never);
+    const { files } = certificates.declare({ cluster: contextOf().cluster, host: { name: 'cp-1', roles: ['control-plane'] } } as never);
     const [script] = files!.flatMap(({ from }) => ('template' in from && from.template.endsWith('look.sh.hbs') ? [from] : []));
-    const data = { ...script!.data, kubectl, certificates: `${directory}/pki/*.crt`, metrics: `${directory}/metrics ${directory}/none` };
+    const places = {
+      certificates: `${directory}/pki/*.crt`,
+      former: `${directory}/pki/3.crt`,
+      metrics: `${directory}/metrics ${directory}/none`,
+    };
+    const data = { ...script!.data, kubectl, ...places };
     await execa('sh', ['-c', contextOf().render(script!.template, data)]);
     const read = (path: string): Promise<string> => readFile(path, 'utf8').catch(() => '');
     return { patch: await read(patch), metrics: await read(join(directory, 'metrics/slipway-certificates.prom')) };
   }
 
-  test('sets the condition of the node when one ends soon, and names the first', async () => {
-    const { patch, metrics } = await look([300, 50, 20], '');
+  test('sets the condition of the node when one ends soon, and names the first that is in use', async () => {
+    const { patch, metrics } = await look([300, 50, 20, 5], '');
     const [condition] = (JSON.parse(patch) as { status: { conditions: Record<string, string>[] } }).status.conditions;
     expect(condition).toMatchObject({ type: ENDS_SOON, status: 'True', lastTransitionTime: expect.stringMatching(/Z$/) });
     const ends = new Date(Date.now() + 20 * DAY).toISOString().slice(0, 10);

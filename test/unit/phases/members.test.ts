@@ -108,6 +108,16 @@ esac; }`;
     expect(stdout).toBe('--endpoints=leader member promote 2abc');
   });
 
+  test('that come later get time for the data of any member, since the control plane may have none', () => {
+    const context = controlPlanes(['cp-1', 'w-1']);
+    const large = { ...emptyState, probes: { [MEMBERS_PROBE.name]: `data\nsize ${4 * 2 ** 30}` } };
+    const seconds = (of: Context): number => {
+      const { action } = etcdSteps(of).find(({ id }) => id === 'cp-1/etcd/promote-w-2')!;
+      return action.kind === 'script' ? action.timeoutSeconds! : NaN;
+    };
+    expect(seconds({ ...context, states: { ...context.states, 'w-1': large } }) - seconds(context)).toBe(400);
+  });
+
   test('that lost their data leave before they are added again', () => {
     const steps = etcdSteps(controlPlanes(['cp-1', 'w-1', 'w-2'], { data: ['cp-1', 'w-1'] }));
     const [add] = steps.filter(({ id }) => id === 'cp-1/etcd/add-w-2');

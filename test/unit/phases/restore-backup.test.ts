@@ -47,7 +47,8 @@ describe('a restore from a backup', () => {
     expect(needs(`${first}/restore/stop-api`)).toEqual(onAll('restore/data'));
     expect(needs(`${first}/restore/etcd`)).toEqual([...onAll('restore/data'), ...onAll('restore/stop-api')]);
     expect(needs(`${first}/restore/serves`)).toEqual(onAll('etcd/unit'));
-    expect(needs(`${first}/restore/api`)).toEqual(onAll('restore/serves'));
+    expect(needs(`${first}/restore/room`)).toEqual(onAll('restore/serves'));
+    expect(needs(`${first}/restore/api`)).toEqual([`${first}/restore/room`]);
     expect(needs(`${first}/restore/node`)).toEqual(onAll('restore/api'));
     expect(stuck(steps)).toEqual([]);
   });
@@ -62,7 +63,7 @@ describe('a restore from a backup', () => {
 
   test('gives fresh hosts etcd, and leaves the rest to apply', () => {
     expect(planOf(members).filter((id) => id.startsWith(names[0]!))).toEqual(
-      ['restore/data', 'restore/etcd', 'etcd/unit', 'restore/serves'].map((step) => `${names[0]}/${step}`),
+      ['restore/data', 'restore/etcd', 'etcd/unit', 'restore/serves', 'restore/room'].map((step) => `${names[0]}/${step}`),
     );
   });
 
@@ -114,7 +115,7 @@ describe('a restore from a backup', () => {
     test('on fresh hosts leaves their API servers, and the nodes, to apply again', () => {
       const { steps } = makePlan(restoreFromBackup(snapshot), members, members.states);
       expect(JSON.stringify(steps.find(({ id }) => id === `${second}/restore/etcd`))).toContain('-r1 fresh >');
-      expect(planOf(saying(all(`${begun}\nrestored fresh`)))).toEqual(onAll('restore/serves'));
+      expect(planOf(saying(all(`${begun}\nrestored fresh`)))).toEqual([...onAll('restore/serves'), 'cp-1/restore/room']);
       const resumed = { ...saying(all(`${begun}\nrestored fresh`)), restoring: true };
       const ids = makePlan(apply, resumed, resumed.states).steps.map(({ id }) => id);
       expect(ids).toEqual(expect.arrayContaining([...onAll('nodes/register'), 'cp-1/addons/anew']));

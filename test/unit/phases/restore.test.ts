@@ -2,11 +2,12 @@ import { describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { restore } from '../../../playbooks/restore.ts';
 import { isSlipwayError } from '../../../src/base/errors.ts';
+import { API_SERVER_UNIT } from '../../../src/components/kube-apiserver.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
-import { API_SERVER, refuseRestore, warnOfUnstartedApi } from '../../../src/phases/restore.ts';
+import { refuseRestore, warnOfUnstartedApi } from '../../../src/phases/restore.ts';
 import { contextOf } from './context.ts';
 
 const playbook = restore({ othersAreGone: true }, Date.UTC(2026, 11, 1));
@@ -14,7 +15,7 @@ const DATA = 'data\nsize 1000000';
 
 /** All three hosts are control planes with etcd; what each prints of its members, or that it cannot be read. */
 function lost(probes: Readonly<Record<string, string | undefined>>, free?: number, loaded = true): Context {
-  const units = { [API_SERVER]: { loaded, enabled: true, active: 'activating', needsReload: false, restarts: 0, digest: undefined } };
+  const units = { [API_SERVER_UNIT]: { loaded, enabled: true, active: 'activating', needsReload: false, restarts: 0, digest: undefined } };
   const context = contextOf('', (cluster) => ({
     ...cluster,
     hosts: cluster.hosts.map((host) => ({ ...host, roles: ['control-plane', 'etcd'] })),

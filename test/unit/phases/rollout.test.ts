@@ -297,6 +297,16 @@ describe('a member of etcd', () => {
     check(stopped, repair);
   });
 
+  test('is not restarted while etcd takes no writes', () => {
+    const full = (state: HostState): HostState => ({
+      ...state,
+      probes: { ...state.probes, [MEMBERS_PROBE.name]: `${state.probes[MEMBERS_PROBE.name] ?? ''}\nNOSPACE` },
+    });
+    const context = controlPlanes(FLAGS, { 'w-1': full });
+    expect(() => check(context)).toThrow(expect.objectContaining({ code: 'ETCD_FULL' }));
+    check(context, repair);
+  });
+
   test('is restarted where there is no quorum to lose', () => {
     check(away('w-1', 'w-2'));
     expect(gates(stepsOf(away('w-1', 'w-2')))).toContain('cp-1/etcd/serves');

@@ -132,18 +132,33 @@ const situations: Readonly<Record<string, Situation>> = {
   },
   'directories that were moved to another disk': {
     facts: {
-      'cp-1': change({ moved: [{ path: '/var/lib/etcd', to: '/data/etcd' }] }),
+      'cp-1': change({ moved: [{ path: '/var/lib/etcd', link: '/var/lib/etcd', to: '/data/etcd' }] }),
       // A worker has no etcd, and that containerd is somebody else's.
       'w-1': both(
         otherContainerd,
         change({
           moved: ['/var/lib/etcd', '/var/lib/containerd', '/var/lib/kubelet'].map((path) => ({
             path,
+            link: path,
             to: path.replace('/var/lib', '/data'),
           })),
         }),
       ),
     },
+  },
+  'a directory above ours that is a link, with a disk mounted through it': {
+    facts: {
+      'w-1': change({
+        moved: ['/var/lib/slipway', '/var/lib/kubelet'].map((path) => ({ path, link: '/var/lib', to: '/data/lib' })),
+        unmounted: ['/var/lib/kubelet'],
+      }),
+    },
+  },
+  'disks that are not mounted': {
+    facts: { 'cp-1': change({ unmounted: ['/var/lib/etcd'] }), 'w-1': change({ unmounted: ['/var/lib/etcd', '/opt', '/opt'] }) },
+  },
+  'hosts that a newer and an older Slipway have changed': {
+    facts: { 'cp-1': change({ changedBy: '99.0.0' }), 'w-1': change({ changedBy: '0.0.1' }) },
   },
   'cloud-init at work': { facts: { 'w-1': change({ boot: { sysctls: [], swapServices: [], cloudInit: true } }) } },
   'containers on an overlay': { facts: { 'w-1': disk('/var/lib/containerd', { type: 'overlay' }) } },

@@ -122,7 +122,8 @@ export function findings({
   const states = Object.fromEntries(Object.entries(probes).map(([name, printed]) => [name, { ...emptyState, probes: printed }]));
   if (sysctls) states['w-1'] = { ...emptyState, sysctls };
   const settled = normalise(cluster, gathered);
-  return preflight(preflightContext({ ...settled, ...run, states, versions: componentVersions(cluster.kubernetes.version) }, network)).map(
+  const context = preflightContext({ ...settled, ...run, states, versions: componentVersions(cluster.kubernetes.version) }, network);
+  return preflight({ ...context, ownVersion: '0.1.0' }).map(
     ({ severity, check, hosts: names, what, hint }) => `${severity} ${check} [${names.join(' ')}] ${what} -> ${hint}`,
   );
 }

@@ -3,11 +3,13 @@ import { freePort } from '../../../src/checks/verify/host-port.ts';
 import { verifyChecks } from '../../../src/checks/verify/index.ts';
 import { verdict, failing, warning } from '../../../src/checks/verify/verify.ts';
 import { declarations, unitsIn } from '../../../src/components/declare.ts';
+import { KUBELET_IDENTITY } from '../../../src/components/kubelet.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { clusterOf, hosts } from '../preflight/hosts.ts';
 import { createAuthority } from '../../../src/pki/authorities.ts';
+import type { Inventory } from '../../../src/pki/types.ts';
 import { ask, context, NOW, quick, trialOf, type Situation } from './situation.ts';
 
 const DAY = 24 * 60 * 60 * 1000;
@@ -468,6 +470,30 @@ describe('certificates', () => {
   ])('with %i days left on its host, whatever was issued since: %s', async (days, ok, message) => {
     expect(ask('certificates', await holding(days))).toMatchObject({ ok, message });
   });
+
+  test('that end with their authority are not to be renewed', async () => {
+    const { inventory, printed } = await holding(29);
+    const authorities = { kubernetes: { notAfter: NOW + 20 * DAY } } as Inventory['authorities'];
+    const { findings } = ask('certificates', { printed: printed!, inventory: { ...inventory!, authorities } });
+    expect(findings!.map(({ hint }) => hint)).toEqual(Array(2).fill('slipway certs rotate-ca kubernetes'));
+  });
+
+  test.each([
+    [29, /kubectl get csr/],
+    [-1, /certs renew/],
+  ])('that a kubelet has renewed, with %i days left, are told the way', async (days, hint) => {
+    const printed = { 'w-1': (await holding(days)).printed!['w-1']!.replace(/^@.*/, `@${KUBELET_IDENTITY}`) };
+    expect(ask('certificates', { printed }).hint).toMatch(hint);
+  });
+});
+
+test.each([
+  [10, 'pass', '3 hosts'],
+  [3600, 'warn', "w-1: its clock is 60 minutes behind this machine's"],
+])('a host whose clock is %i s behind: %s', (seconds, ok, message) => {
+  const { facts } = context();
+  const clock = { host: NOW - seconds * 1000, operator: NOW };
+  expect(ask('hosts', { facts: { ...facts, 'w-1': { ...facts['w-1']!, clock } } })).toMatchObject({ ok, message });
 });
 
 describe('leaders', () => {
@@ -550,6 +576,13 @@ describe('etcd', () => {
     expect(result.message).toMatch(message);
   });
 
+  test.each([
+    [1e9, /^etcdctl defrag/],
+    [7e9, /quota-backend-bytes/],
+  ])('is nearly full with %d bytes in use, and is told what makes room', (dbSizeInUse, hint) => {
+    expect(ask('etcd', { printed: printed([member('cp-1')], [status({ dbSize: 7.5e9, dbSizeInUse })]) }).hint).toMatch(hint);
+  });
+
   test.each<[string, Situation, string]>([
     ['by itself', {}, 'fail'],
     ['after a run for other hosts', { statesAreCurrent: false, limit: ['w-1'] }, 'fail'],
@@ -587,6 +620,7 @@ describe('Secrets in etcd', () => {
   test.each([
     ['k8s:enc:secretbox:v1:key-1:', 'pass', /secretbox/],
     ['k8s:enc:kms:v2:vault:', 'pass', /kms/],
+    ['{"level":"warn","msg":"retrying of unary invoker failed"}\nk8s:enc:secretbox:v1:key-1:', 'pass', /secretbox/],
     ['k8sv1Secretverify', 'fail', /not encrypted/],
     ['', 'fail', /cannot be read/],
   ])('beginning with "%s": %s', (begin, ok, message) => {
@@ -601,6 +635,8 @@ describe('a Deployment', () => {
   test.each([
     ['available\npod w-1 Running', 'pass', /^on w-1$/],
     ['', 'fail', /nobody makes the pods/],
+    ['denied "pods \\"scheduled-1\\" is forbidden: exceeded quota: small"', 'fail', /admits no pod/],
+    ['denied "pods is forbidden: User replicaset-controller cannot create resource pods"', 'fail', /nobody makes the pods/],
     ['pod - Pending', 'fail', /nobody chooses a node/],
     ['pod - Pending 0/3 nodes are available: 3 Insufficient memory', 'fail', /no node takes a pod: 0\/3 nodes are available/],
     ['pod w-1 Pending ErrImageNeverPull', 'fail', /^w-1: the pod of a Deployment does not start/],
