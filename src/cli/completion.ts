@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { parse } from 'yaml';
+import { resolvePath } from '../config/paths.ts';
 import { longFlag, optionsOf, type CommandSpec } from './commands/command.ts';
 import type { Io } from './io.ts';
 import { runLogs } from './run/log-file.ts';
@@ -63,7 +63,7 @@ async function valuesOf(kind: string | undefined, { before, io }: { before: read
 function fileIn(typed: readonly string[]): string {
   const words = typed.flatMap((word) => (word === '=' ? [] : word.startsWith('--file=') ? ['--file', word.slice('--file='.length)] : word));
   const flag = words.findLastIndex((word) => word === '-f' || word === '--file');
-  return flag === -1 ? 'cluster.yaml' : words[flag + 1]!.replace(/^~(?=\/)/, () => homedir());
+  return flag === -1 ? 'cluster.yaml' : resolvePath(words[flag + 1]!, 'cluster.yaml');
 }
 
 /** The file may be half-written. */

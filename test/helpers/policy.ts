@@ -8,14 +8,20 @@ export interface Policy {
   admits: string;
   /** Arguments of kubectl for something that it does not admit: API servers need a moment to heed a policy, and to forget it. */
   refuses: string;
+  /** What it says when it refuses. Default: its expression. */
+  message?: string;
 }
 
 /** Does something while the cluster has an admission policy of its administrator's. */
-export async function withPolicy(lab: TestLab, { resource, admits, refuses }: Policy, work: () => Promise<void>): Promise<void> {
+export async function withPolicy(lab: TestLab, { resource, admits, refuses, message }: Policy, work: () => Promise<void>): Promise<void> {
   const common = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name: 'theirs' } };
   const resourceRules = [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE', 'UPDATE'], resources: [resource] }];
   const objects = [
-    { ...common, kind: 'ValidatingAdmissionPolicy', spec: { matchConstraints: { resourceRules }, validations: [{ expression: admits }] } },
+    {
+      ...common,
+      kind: 'ValidatingAdmissionPolicy',
+      spec: { matchConstraints: { resourceRules }, validations: [{ expression: admits, message }] },
+    },
     { ...common, kind: 'ValidatingAdmissionPolicyBinding', spec: { policyName: 'theirs', validationActions: ['Deny'] } },
   ];
   const denied = `${KUBECTL} ${refuses} --dry-run=server 2>&1 | grep -q 'denied request'`;

@@ -23,7 +23,7 @@ import { reasonFor } from '../../engine/actions/index.ts';
 import { wantedDigest } from '../../engine/plan.ts';
 import { KEPT } from '../../engine/state.ts';
 import { stepId, waiting, type Desired, type WaitAction } from '../../engine/step.ts';
-import { isLearner, quorumOf, votersOf } from '../../view/members.ts';
+import { quorumOf, votersOf } from '../../view/members.ts';
 import { runningOn } from '../../view/running.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { foreignUnits } from '../foreign/units.ts';
@@ -259,10 +259,9 @@ function healthOf(context: Context, host: Host, component: Component): string {
   const unit = running(unitOf(component));
   if (component === etcd) {
     // Members that are not there do not keep the others from their turn, and a learner never calls itself healthy.
+    const voters = votersOf(context);
     const members = context.cluster.hosts
-      .filter(
-        (other) => other.name === host.name || (isEtcdMember(other) && !isLearner(context, other) && serves(context, other, unitOf(etcd))),
-      )
+      .filter((other) => other.name === host.name || (voters.includes(other) && serves(context, other, unitOf(etcd))))
       .map(etcdClientUrl);
     return `${unit}
 ${etcdctlOfMember(quote(members.join(',')))} --command-timeout=5s endpoint health || { echo ${quote(`${unitOf(etcd)} runs, and is not healthy`)}; exit 1; }
