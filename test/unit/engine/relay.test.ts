@@ -3,28 +3,47 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import type { Delivery } from '../../../src/engine/actions/artefact.ts';
 import { createRelay, type Relay } from '../../../src/engine/relay.ts';
 import type { Runner } from '../../../src/remote/runner.ts';
 
 let root: string;
+/** Each ends a supply, which may be opening its archive still: that must not be removed before. */
+const underWay: (() => Promise<void>)[] = [];
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'slipway-relay-'));
   jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] });
 });
-afterEach(() => {
+afterEach(async () => {
+  await Promise.all(underWay.splice(0).map((end) => end()));
   jest.useRealTimers();
   rmSync(root, { recursive: true });
 });
 
-test('a host waits for another one as long as that takes more of the archive, and five minutes longer', async () => {
+const none = (): Promise<never> => Promise.reject(new Error('nobody gives'));
+
+function archiveOf(bytes: Buffer): Delivery & { path: string } {
   const path = join(root, 'archive');
-  writeFileSync(path, Buffer.alloc(8 << 20));
-  const delivery = { name: 'kubelet', version: '1', digest: '', size: 8 << 20, sha256: '', compression: 'gzip', path } as const;
-  const none = (): Promise<never> => Promise.reject(new Error('nobody gives'));
+  writeFileSync(path, bytes);
+  return { name: 'kubelet', version: '1', digest: '', size: bytes.length, sha256: '', compression: 'gzip', path };
+}
+
+/** Supplies a host that will not take it all, until the test is over. */
+function begin(relay: Relay, ...[host, delivery, conversation]: Parameters<Relay['supply']>): void {
+  const supplied = relay.supply(host, delivery, conversation);
+  underWay.push(() => {
+    conversation.stdin.destroy();
+    relay.ended(host, { hasFailed: true });
+    return supplied;
+  });
+}
+
+test('a host waits for another one as long as that takes more of the archive, and five minutes longer', async () => {
+  const delivery = archiveOf(Buffer.alloc(8 << 20));
   const relay = createRelay({ isSlow: true, authorityPem: '', identity: none }, none);
   const [slow, waiting] = [new PassThrough(), new PassThrough()];
   let pieces = 0;
-  void relay.supply('a', delivery, { stdin: slow, onSent: () => pieces++ });
+  begin(relay, 'a', delivery, { stdin: slow, onSent: () => pieces++ });
   const takeMore = async (): Promise<void> => {
     for (const before = pieces; pieces === before; await new Promise(setImmediate)) slow.read();
   };
@@ -41,27 +60,20 @@ test('a host waits for another one as long as that takes more of the archive, an
   expect(isSent()).toBe(true);
   waiting.resume();
   await supplied;
-  slow.destroy();
 });
 
 describe('of three hosts that want an archive over a slow link', () => {
   /** Who has been told that it is sent the archive; nobody takes any of it. */
   function asking(isSlow?: boolean): { relay: Relay; areSent(): string[] } {
-    const path = join(root, 'archive');
-    writeFileSync(path, Buffer.alloc(1 << 20));
-    const delivery = { name: 'kubelet', version: '1', digest: '', size: 1 << 20, sha256: '', compression: 'gzip', path } as const;
-    const none = (): Promise<never> => Promise.reject(new Error('nobody gives'));
+    const delivery = archiveOf(Buffer.alloc(1 << 20));
     const relay = createRelay({ ...(isSlow && { isSlow }), authorityPem: '', identity: none }, none);
     const sent = new Set<string>();
     for (const host of 'abc') {
       const stdin = new Writable({ write: (chunk, _, done) => (String(chunk) === 'wait\n' ? done() : void sent.add(host)) });
-      void relay.supply(host, delivery, { stdin, onSent: () => {} });
-      streams.push(stdin);
+      begin(relay, host, delivery, { stdin, onSent: () => {} });
     }
     return { relay, areSent: () => [...sent] };
   }
-  const streams: Writable[] = [];
-  afterEach(() => streams.splice(0).forEach((stream) => stream.destroy()));
 
   test('one is sent it in the place of the first, who stands still', async () => {
     const { areSent } = asking(true);
@@ -87,9 +99,7 @@ describe('of three hosts that want an archive over a slow link', () => {
 });
 
 test('where no host reaches another one, each tries a few givers, and each giver is tried by a few', async () => {
-  const path = join(root, 'archive');
-  writeFileSync(path, 'bytes');
-  const delivery = { name: 'kubelet', version: '1', digest: '', size: 5, sha256: '', compression: 'gzip', path } as const;
+  const delivery = archiveOf(Buffer.from('bytes'));
   const open: Runner['open'] = (_script, options) => {
     options?.onLine?.('giving 1');
     return { writeLine() {}, end() {}, done: new Promise(() => {}) };
