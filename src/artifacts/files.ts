@@ -13,9 +13,9 @@ export async function sha256OfFile(path: string, signal?: AbortSignal): Promise<
   return hash.digest('hex');
 }
 
-/** A stream into a new file, which is there when this resolves: one that is opened later could appear after whoever gave it up has removed it. */
-export async function writeStream(path: string): Promise<Writable> {
-  return (await open(path, 'w')).createWriteStream();
+/** A stream into a file, which is there when this resolves: one that is opened later could appear after whoever gave it up has removed it. */
+export async function writeStream(path: string, flags: 'w' | 'a' = 'w'): Promise<Writable> {
+  return (await open(path, flags)).createWriteStream();
 }
 
 /** The bytes are on the disk when this returns, and the name always holds either the old text or the new one. */

@@ -1,9 +1,9 @@
-import { createWriteStream } from 'node:fs';
 import { mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
 import { availableParallelism, totalmem } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
+import { writeStream } from '../files.ts';
 import { ociArchive } from '../oci.ts';
 import { bytesOf, bytesOfFile } from '../tar.ts';
 import type { Architecture, Artefact } from '../types.ts';
@@ -132,7 +132,7 @@ export async function writeImage(recipe: ImageRecipe, { arch }: Artefact, binary
     ],
   });
   const path = join(dirname(binary), 'image.tar');
-  await pipeline(Readable.from(archive.read()), createWriteStream(path));
+  await pipeline(Readable.from(archive.read()), await writeStream(path));
   return path;
 }
 

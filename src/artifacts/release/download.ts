@@ -1,4 +1,3 @@
-import { createWriteStream } from 'node:fs';
 import { mkdir, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
@@ -6,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { sha256Of } from '../../base/digest.ts';
 import { SlipwayError, isSlipwayError } from '../../base/errors.ts';
 import { unlessMissing } from '../../base/files.ts';
-import { sha256OfFile, writeFileDurably } from '../files.ts';
+import { sha256OfFile, writeFileDurably, writeStream } from '../files.ts';
 import { SIZE_LIMIT } from '../unpack.ts';
 import { get, statusError, wrap, type RequestOptions } from './http.ts';
 
@@ -102,8 +101,9 @@ async function receive(request: DownloadRequest, part: string): Promise<void> {
     }
   }
   try {
-    await pipeline(reply.body, counted, createWriteStream(part, { flags: appends ? 'a' : 'w' }), signal ? { signal } : {});
+    await pipeline(reply.body, counted, await writeStream(part, appends ? 'a' : 'w'), signal ? { signal } : {});
   } catch (error) {
+    reply.body.destroy();
     if (isSlipwayError(error)) await discard(part);
     throw wrap(new URL(url), error);
   }
