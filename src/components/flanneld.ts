@@ -41,6 +41,8 @@ export const CNI_CONFIG = '/etc/cni/net.d/10-slipway.conflist';
 export const SUBNET_FILE = '/run/flannel/subnet.env';
 /** Where host-local has a file for each address that a pod has. */
 export const LEASES = '/var/lib/cni/networks/slipway';
+/** Begins the names of the files in which containerd keeps, for each pod, what the CNI plugins were given and have answered. */
+export const CNI_RESULTS = '/var/lib/cni/results/slipway';
 const AT_BOOT = '/etc/tmpfiles.d/slipway-cni.conf';
 
 /** etcd as the store: `user` may read and write below `prefix`, and nothing else. */

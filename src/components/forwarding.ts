@@ -2,7 +2,8 @@ import { contains } from '../config/addresses.ts';
 import type { Cluster } from '../config/cluster.ts';
 import type { Facts } from '../facts/facts.ts';
 import type { Component, FileSpec, PackageUse, PortSpec } from './component.ts';
-import { flannelLinks, masquerades } from './flanneld.ts';
+import { CNI_PLUGINS, containerdPlace, tasksIn } from './containerd.ts';
+import { CNI_CONFIG, CNI_RESULTS, flannelLinks, masquerades } from './flanneld.ts';
 import { BRIDGE, isNode, nodeAddress, servers, UNITS } from './topology.ts';
 
 const CONFIG = '/etc/slipway/forwarding';
@@ -43,6 +44,7 @@ export const forwarding: Component = {
     const node = isNode(host);
     const { podCidr, serviceCidr, flannel } = cluster.network;
     const open = ports.flatMap((port) => admitted(cluster, port).map((cidr) => ({ cidr, protocol: port.protocol, port: port.port })));
+    const hostPorts = { config: CNI_CONFIG, results: CNI_RESULTS, plugins: CNI_PLUGINS, tasks: tasksIn(containerdPlace(facts).state) };
     return {
       packages: node ? forwardingPackages : [],
       directories: [{ path: CONFIG, mode: '0700' }, ...dropIns.map((unit) => ({ path: dropInDirectory(unit), mode: '0755' }))],
@@ -59,6 +61,7 @@ export const forwarding: Component = {
               address: node && ['vxlan', 'host-gw'].includes(flannel.backend) ? nodeAddress(host) : undefined,
               tunnel: flannelLinks[flannel.backend],
               forwards: node ? 'yes' : '',
+              hostPorts: node ? hostPorts : undefined,
               links: podLinks(cluster).join(' '),
               accept: node && cluster.network.forwarding === 'accept',
               metadataAccess: cluster.network.metadataAccess,

@@ -2,6 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { execa } from 'execa';
+import { keptImage } from '../../src/artifacts/catalogue.ts';
 import { quote } from '../../src/base/quote.ts';
 import { LET_IN } from '../../src/components/forwarding.ts';
 import { KUBECTL } from '../../src/components/topology.ts';
@@ -58,11 +59,29 @@ function toHostNetwork(address: string): string {
   return JSON.stringify({ apiVersion: 'v1', kind: 'List', items: [service, slice] });
 }
 
+/** Hosts whose firewall may flush everybody's rules. */
+const FLUSHING = ['w-1', 'w-2'];
+const HOST_PORT = 8053;
+const LEADS_TO_POD = `iptables -w -t nat -S | grep -q -e '--dports ${HOST_PORT} '`;
+
+/** As of an ingress controller with a hostPort. Annotations stand beside the ports in what containerd remembers of its network, and must not pass for them. */
+function withHostPort(node: string): string {
+  const annotations = { result: ',"result":{', capabilityArgs: ',"capabilityArgs":{"portMappings":[{}]}\\n' };
+  const metadata = { name: `ingress-${node}`, namespace: 'kube-system', labels: { app: 'ingress' }, annotations };
+  const ports = [{ containerPort: 1053, hostPort: HOST_PORT }];
+  const container = { name: 'server', image: keptImage('image-coredns'), command: ['/coredns', '-dns.port', '1053'], ports };
+  return JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata, spec: { nodeName: node, containers: [container] } });
+}
+
 /** Declares the tests: hosts of a Debian release, each with another firewall, become a cluster and are given back. */
 export function firewallTests(name: string, release: string, roles: Readonly<Record<string, string>> = {}): void {
   let lab: TestLab;
   const rules = async (): Promise<Record<string, string>> =>
     Object.fromEntries(await Promise.all(hosts.map(async (host) => [host, await lab.on(host, FIREWALLS[host]!.rules)])));
+  const addressOf = (host: string): Promise<string> => lab.on(host, 'hostname -I | cut -d " " -f 1');
+  const call = async (host: string, port: number): Promise<unknown> =>
+    execa('bash', ['-c', `exec 3<>/dev/tcp/${await addressOf(host)}/${port}`], { timeout: 20_000 });
+  const create = (objects: string): Promise<string> => lab.on('cp-1', `printf %s ${quote(objects)} | ${KUBECTL} apply -f -`);
   let before: Record<string, string>;
   let found: Record<string, string>;
   beforeAll(async () => {
@@ -85,13 +104,14 @@ export function firewallTests(name: string, release: string, roles: Readonly<Rec
   });
 
   test('let a NodePort lead to what listens in another node’s own network', async () => {
-    const [server, node] = await Promise.all(['cp-1', 'w-2'].map((host) => lab.on(host, 'hostname -I | cut -d " " -f 1')));
-    await lab.on('cp-1', `echo ${quote(toHostNetwork(server!))} | ${KUBECTL} apply -f -`);
+    await create(toHostNetwork(await addressOf('cp-1')));
     await lab.on('w-2', 'until iptables -w -t nat -S | grep -q "to-destination.*:10250"; do sleep 0.2; done');
-    await execa('bash', ['-c', `exec 3<>/dev/tcp/${node}/30250`], { timeout: 20_000 });
+    await call('w-2', 30250);
   });
 
   test('let it through after they were reloaded and restarted', async () => {
+    await create(FLUSHING.map(withHostPort).join('\n'));
+    await lab.on('cp-1', `${KUBECTL} -n kube-system wait --for=condition=Ready pod -l app=ingress --timeout=120s`);
     await lab.on('w-1', OWN_RELOAD);
     for (const host of hosts) await lab.on(host, FIREWALLS[host]!.reload);
     // firewalld flushes everybody's rules, and tells nobody.
@@ -100,6 +120,13 @@ export function firewallTests(name: string, release: string, roles: Readonly<Rec
     await lab.everywhere('until [ -z "$(systemctl show -P Job kube-proxy)" ]; do sleep 0.2; done');
     expect((await lab.ok('plan')).stdout).toContain('Nothing to change');
     await lab.ok('verify');
+  });
+
+  test.each(FLUSHING)('still let a hostPort of %s lead to its pod then, as long as that is there', async (host) => {
+    await lab.on(host, `timeout 60 sh -c ${quote(`until ${LEADS_TO_POD}; do sleep 0.2; done`)}`);
+    await call(host, HOST_PORT);
+    await lab.on('cp-1', `${KUBECTL} -n kube-system delete pod ingress-${host}`);
+    await lab.on(host, `${LET_IN} && ! ${LEADS_TO_POD}`);
   });
 
   test('let it through after all hosts lost their power', async () => {
