@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import { Readable } from 'node:stream';
+import { Readable, Writable } from 'node:stream';
 import { messageOf, type SlipwayError } from '../base/errors.ts';
 import { remoteError } from './errors.ts';
 import { collectSent } from './garbage.ts';
@@ -175,7 +175,7 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
     stats.bytesSent += chunk.length;
     collectSent(chunk.length);
   });
-  input.pipe(channel);
+  input.pipe(chunkByChunk(channel));
   void closed.fired.then(() => {
     input.destroy();
     if (job?.stdin instanceof Readable) job.stdin.destroy();
@@ -229,6 +229,21 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
       channel.close();
     },
   };
+}
+
+/**
+ * Takes a chunk when the one before it is on its way. ssh2 would have 2 MiB wait behind its window: long enough to outlive the collections that are to free
+ * them (see collectSent).
+ */
+function chunkByChunk(channel: Channel): Writable {
+  return new Writable({
+    highWaterMark: 1,
+    write: (chunk: Buffer, _, done) => void channel.write(chunk, () => done()),
+    final(done) {
+      channel.end();
+      done();
+    },
+  });
 }
 
 function tooMuchOutput(host: string, { bytes, lines }: OutputLimit): SlipwayError {

@@ -1,9 +1,8 @@
-import { connect as connectTcp, Socket } from 'node:net';
+import { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NodeSSH } from 'node-ssh';
 import { isSlipwayError, messageOf, type SlipwayError } from '../base/errors.ts';
-import { patienceWithAddresses } from '../base/patience.ts';
 import { onAbort } from './abort.ts';
 import { usualAlgorithms } from './algorithms.ts';
 import type { Asker } from './asker.ts';
@@ -13,6 +12,7 @@ import { handshakeError, isClosed } from './handshake-error.ts';
 import { askCertificate } from './host-certificate.ts';
 import { hostKeyCheck } from './host-key.ts';
 import { awaitedVerdict, verdictOf } from './password-trials.ts';
+import { socketTo } from './socket.ts';
 import type { Target } from './target.ts';
 import { tunnel } from './tunnel.ts';
 
@@ -115,7 +115,7 @@ async function dialOnce(target: Target, options: DialOptions, progress: Progress
   let socket: Duplex | undefined;
   try {
     const open = async (): Promise<Duplex> => {
-      socket = options.via === undefined ? tcpSocket(target) : await forwarded(target, options.via, failed);
+      socket = options.via === undefined ? socketTo(target) : await forwarded(target, options.via, failed);
       if (socket instanceof Socket) await Promise.race([connected(target, socket), failed]);
       return socket;
     };
@@ -184,17 +184,6 @@ async function dialOnce(target: Target, options: DialOptions, progress: Progress
 
 function where(target: Target): string {
   return `${target.name} (${target.address} port ${target.port})`;
-}
-
-function tcpSocket(target: Target): Socket {
-  // Without noDelay every small command waits about 40 ms for the other side's delayed acknowledgement.
-  return connectTcp({
-    host: target.address,
-    port: target.port,
-    noDelay: true,
-    keepAlive: true,
-    ...patienceWithAddresses(target.connectTimeoutMs),
-  });
 }
 
 function connected(target: Target, socket: Socket): Promise<void> {
