@@ -124,8 +124,11 @@ export interface ManifestSpec {
   data: Readonly<Record<string, unknown>>;
   /** What the host's own shell fills in where the template has $(...): it is applied again when any of this is another. */
   filledFrom?: readonly (CertificateSpec | Reference)[];
-  /** Nodes that a new cluster is to have before: pods that are to be apart would all go to the first one, and stay there. */
-  spreadOver?: readonly string[];
+  /**
+   * Of one that starts pods: the nodes that a new cluster is to have before, with the component's images. Pods that are to be apart would all go to the first
+   * one, and stay there.
+   */
+  firstNodes?: readonly string[];
 }
 
 /**

@@ -1,9 +1,8 @@
 import { imageReference } from '../artifacts/catalogue.ts';
 import { sha256Of } from '../base/digest.ts';
 import type { Cluster, CorednsOptions } from '../config/cluster.ts';
-import { isTolerated } from '../config/taints.ts';
 import type { Component } from './component.ts';
-import { dnsServiceAddress, isControlPlane, isNode, nodeTaints } from './topology.ts';
+import { dnsServiceAddress, isControlPlane, isNode, serviceNodes } from './topology.ts';
 
 export const coredns: Component = {
   name: 'coredns',
@@ -21,7 +20,7 @@ export const coredns: Component = {
     const deaf = asksNodes(cluster) ? known.filter(({ name }) => everyone[name]!.resolvConf.nameservers.length === 0) : [];
     const anyHears = deaf.length < known.length;
     const avoided = anyHears ? deaf : [];
-    const able = nodes.filter((node) => !avoided.includes(node) && nodeTaints(node).every(isTolerated));
+    const able = serviceNodes(cluster).filter((node) => !avoided.includes(node));
     const apart = replicas > 1 && replicas <= able.length;
     const configuration = {
       clusterDomain: cluster.network.clusterDomain,
@@ -34,7 +33,7 @@ export const coredns: Component = {
         {
           name: 'coredns',
           summary: 'apply CoreDNS',
-          spreadOver: able.slice(0, replicas).map(({ name }) => name),
+          firstNodes: able.slice(0, replicas).map(({ name }) => name),
           template: 'coredns/coredns.yaml.hbs',
           data: {
             image: imageReference('image-coredns', versions.coredns),

@@ -1,7 +1,7 @@
 import { imageReference } from '../artifacts/catalogue.ts';
 import type { CertificateSpec } from '../pki/types.ts';
 import type { Component } from './component.ts';
-import { controlPlanes, PKI } from './topology.ts';
+import { controlPlanes, PKI, serviceNodes } from './topology.ts';
 
 /** What it shows to the API server. It goes into a Secret from the control plane that has it. */
 export const METRICS_CERTIFICATE = `${PKI}/metrics-server.crt`;
@@ -26,7 +26,7 @@ export const metricsServer: Component = {
   images: ['image-metrics-server'],
   removable: true,
   ownedPaths: [],
-  declare: ({ versions }) => ({
+  declare: ({ cluster, versions }) => ({
     certificates: [certificate],
     manifests: [
       // The Secret first: without it no pod starts, and the kubelet looks for it again only after a while.
@@ -45,6 +45,9 @@ export const metricsServer: Component = {
       {
         name: 'metrics-server',
         summary: 'apply metrics-server',
+        firstNodes: serviceNodes(cluster)
+          .slice(0, 1)
+          .map(({ name }) => name),
         template: 'metrics-server/metrics-server.yaml.hbs',
         data: { image: imageReference('image-metrics-server', versions.metricsServer) },
       },

@@ -1,6 +1,6 @@
 import { dnsAddressIn, nthAddress } from '../config/addresses.ts';
 import type { Cluster, Host, Taint } from '../config/cluster.ts';
-import { CONTROL_PLANE_TAINT } from '../config/taints.ts';
+import { CONTROL_PLANE_TAINT, isTolerated } from '../config/taints.ts';
 import { bug } from '../base/errors.ts';
 import { once } from '../base/once.ts';
 import type { PortSpec } from './component.ts';
@@ -31,6 +31,12 @@ export function nodeTaints(host: Host): Taint[] {
   // The API refuses a node that has one twice.
   const isWritten = host.taints.some(({ key, effect }) => key === CONTROL_PLANE_TAINT.key && effect === CONTROL_PLANE_TAINT.effect);
   return [...(isControlPlane(host) && !host.roles.includes('worker') && !isWritten ? [CONTROL_PLANE_TAINT] : []), ...host.taints];
+}
+
+/** The nodes whose taints CoreDNS and metrics-server tolerate, in the order in which a new cluster gets them: a control plane has twice the bytes to wait for. */
+export function serviceNodes({ hosts }: Cluster): Host[] {
+  const able = hosts.filter((host) => isNode(host) && nodeTaints(host).every(isTolerated));
+  return [...able.filter((host) => !isControlPlane(host)), ...able.filter(isControlPlane)];
 }
 
 /** The hosts of the cluster that connect to a port of a component on others; what else `anyone` may be does not belong to the cluster. */

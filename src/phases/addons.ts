@@ -3,7 +3,7 @@ import { coredns } from '../components/coredns.ts';
 import { declarations, unwanted, type Declared } from '../components/declare.ts';
 import { API_SERVER_UNIT, kubeApiserver } from '../components/kube-apiserver.ts';
 import { metricsServer } from '../components/metrics-server.ts';
-import { controlPlanes, isControlPlane } from '../components/topology.ts';
+import { controlPlanes, isControlPlane, isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { wantedDigest } from '../engine/plan.ts';
@@ -19,6 +19,7 @@ import { installOn, stepsOf } from './steps/install.ts';
 import { certificateState, referenceState } from './issue-certificates.ts';
 import { applyManifest, manifestDigest, objectsIn, previewManifest, removeService, withNewPods } from './steps/manifests.ts';
 import { observerOf } from './nodes.ts';
+import { awaitedImages } from './runtime.ts';
 import { changedBy, editsOf, editText } from './steps/ownership.ts';
 import { addonStep, apiStep, identityStep, kubeletUpStep, revivedStep, servesStep, unitStep } from './steps/step-ids.ts';
 
@@ -75,7 +76,7 @@ function application(context: Context, { host, component, declaration }: OnHost)
   return [
     ...files,
     ...declaration.manifests!.map((spec): Desired => {
-      const { name, summary, template, data, filledFrom, spreadOver = [] } = spec;
+      const { name, summary, template, data, filledFrom, firstNodes } = spec;
       const text = context.render(template, data);
       const filledIn = filledFrom && sourcesOf(context, host, filledFrom);
       const found = appliedObjects(stateOf(context, host));
@@ -97,10 +98,18 @@ function application(context: Context, { host, component, declaration }: OnHost)
         wanted: wantedDigest({ action: applyManifest(name, text) }),
         lane: 'api',
         needs: [apiStep(host), ...(filledFrom?.includes('document:cluster-id') ? [identityStep(host)] : []), ...files.map(({ id }) => id)],
-        after: (registeredNodes(context)?.size ?? 0) < spreadOver.length ? spreadOver.map((node) => kubeletUpStep({ name: node })) : [],
+        after: firstNodes ? placesForPods(context, firstNodes, component.images ?? []) : [],
       };
     }),
   ];
+}
+
+/** What a manifest with pods waits for: the nodes that a new cluster is to have first, and its images on those and on all that take pods already. */
+function placesForPods(context: Context, firstNodes: readonly string[], images: readonly string[]): StepId[] {
+  const registered = registeredNodes(context);
+  const awaited = (registered?.size ?? 0) < firstNodes.length ? firstNodes : [];
+  const places = plannedHosts(context).filter((host) => isNode(host) && (awaited.includes(host.name) || registered?.has(host.name)));
+  return [...awaited.map((name) => kubeletUpStep({ name })), ...awaitedImages(context, places, images)];
 }
 
 /** What the host's files are made of: another one means that the manifest must be applied again. */

@@ -100,7 +100,8 @@ function firstBytes(context: Context, host: Host): StepId[] {
   return planes.map((plane) => deliveryStep(plane, 'kube-apiserver'));
 }
 
-const PAUSE = 'image-pause';
+/** Each pod begins with this image. */
+export const PAUSE = 'image-pause';
 
 /** In the order in which the host can use them. */
 export function artefactNames(context: Context, host: Host): string[] {
@@ -108,8 +109,8 @@ export function artefactNames(context: Context, host: Host): string[] {
   const all = [...binaries, ...(isNode(host) ? nodeImages(context.cluster) : [])];
   const others = all.filter((name) => name !== PAUSE && name !== crictl.name);
   return [
-    // Pods may come as soon as the kubelet runs, and each begins with this image.
-    ...others.flatMap((name) => (name === kubelet.name ? [name, PAUSE] : [name])),
+    // It is imported while the kubelet arrives, whose first start waits for it.
+    ...others.flatMap((name) => (name === kubelet.name ? [PAUSE, name] : [name])),
     // A node runs without what people look into it with.
     ...all.filter((name) => name === crictl.name),
   ];

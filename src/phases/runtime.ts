@@ -8,16 +8,17 @@ import { dnsCache, DNS_CACHE_FILE } from '../components/dns-cache.ts';
 import { nodeImages } from '../components/declare.ts';
 import { isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
+import { reasonFor } from '../engine/actions/index.ts';
 import type { Phase } from '../engine/phase.ts';
 import { digestOfWish } from '../engine/plan.ts';
 import { OPT } from '../engine/state.ts';
-import { stepId, waiting, type Desired } from '../engine/step.ts';
+import { stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { artefactVersion } from './deliver-artifacts.ts';
 import { recordedOf } from './steps/drift.ts';
 import { install, installOn, stepsOf, type Installation } from './steps/install.ts';
 import { rolledOut } from './rollout/index.ts';
-import { deliveryStep, fileStep, remadeStep, unitStep } from './steps/step-ids.ts';
+import { deliveryStep, fileStep, imageStep, remadeStep, unitStep } from './steps/step-ids.ts';
 
 export const runtime: Phase<Context> = {
   id: 'runtime',
@@ -85,12 +86,24 @@ const pinned = (ctr: string): string => `${ctr} images ls -q ${quote(`labels."${
 /** Prints the images that are here to stay. Of a containerd that hangs it prints none: they are imported again, which leaves alone what is there. */
 export const IMAGES_PROBE = { name: 'images', script: pinned(`timeout -k 2 10 ${CTR}`) };
 
+/**
+ * What pods on these nodes have to wait for. A node that is asked for an image too early turns to a registry: behind a closed firewall that takes minutes,
+ * and elsewhere it keeps bytes that no lock has seen.
+ */
+export function awaitedImages(context: Context, nodes: readonly Host[], images: readonly string[]): StepId[] {
+  return nodes.flatMap((host) =>
+    images
+      .map((name) => importImage(context, host, name))
+      .flatMap(({ id, action }) => (reasonFor(action, stateOf(context, host)) === undefined ? [] : [id])),
+  );
+}
+
 function importImage(context: Context, host: Host, name: string): Desired {
   const version = artefactVersion(context, host, name);
   const reference = imageReference(name, version);
   const { socket, unit } = containerdPlace(context.facts[host.name]!);
   return {
-    id: stepId(host.name, 'runtime', name),
+    id: imageStep(host, name),
     host: host.name,
     summary: `import the image ${reference}, to stay`,
     action: {

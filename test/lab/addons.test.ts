@@ -106,6 +106,12 @@ describe('addons of the cluster file', () => {
     expect(await lab.on('cp-1', `grep -rl ${MARKER} /run/slipway /var/lib/slipway /etc/kubernetes || echo nowhere`)).toBe('nowhere');
   });
 
+  test('have had no node ask a registry for metrics-server, whose image came in the same run', async () => {
+    const events = await lab.kubectl('-n kube-system get events --no-headers -o custom-columns=:reason,:involvedObject.name');
+    expect(events).toMatch(/^Pulled +metrics-server-/m);
+    expect(events).not.toMatch(/^Pulling +metrics-server-/m);
+  });
+
   test('CoreDNS runs on both nodes, and knows the domains that the cluster file gives to others', async () => {
     await lab.kubectl('-n kube-system rollout status deployment/coredns --timeout=120s');
     // Without those that end.

@@ -106,6 +106,46 @@ describe('CoreDNS', () => {
   });
 });
 
+describe('what starts pods', () => {
+  /** The steps on nodes that it waits for. */
+  const awaited = (id: string, context: Context): string[] =>
+    makePlan(apply, context, context.states)
+      .steps.find((step) => step.id === id)!
+      .needs.filter((need) => /\/(kubelet|runtime)\//.test(need));
+
+  test('waits in a new cluster for as many nodes as it has pods, with its image, and for a control plane only where workers are too few', () => {
+    expect(awaited('cp-1/addons/coredns', contextOf())).toEqual([
+      ...['w-1/kubelet/up', 'w-2/kubelet/up'],
+      ...['w-1/runtime/image-coredns', 'w-2/runtime/image-coredns'],
+    ]);
+    const pair = contextOf('', (cluster) => ({ ...cluster, hosts: cluster.hosts.slice(0, 2) }));
+    expect(awaited('cp-1/addons/coredns', pair)).toEqual([
+      ...['w-1/kubelet/up', 'cp-1/kubelet/up'],
+      ...['cp-1/runtime/image-coredns', 'w-1/runtime/image-coredns'],
+    ]);
+    expect(awaited('cp-1/addons/metrics-server', contextOf(ON))).toEqual(['w-1/kubelet/up', 'w-1/runtime/image-metrics-server']);
+  });
+
+  test('waits in one that runs for its image on every node', () => {
+    const { context } = installed(contextOf());
+    expect(awaited('cp-1/addons/metrics-server', { ...context, cluster: contextOf(ON).cluster })).toEqual(
+      ['cp-1', 'w-1', 'w-2'].map((node) => `${node}/runtime/image-metrics-server`),
+    );
+  });
+
+  test('does not wait for the turns of nodes that have its image', () => {
+    const { context } = installed(contextOf());
+    const { cluster } = contextOf('  addons: { coredns: { replicas: 3 } }\n  components: { containerd: { args: { log-level: info } } }');
+    const { steps } = makePlan(apply, { ...context, cluster }, context.states);
+    expect(steps.map(({ id }) => id)).toContain('w-1/containerd/unit');
+    expect(steps.find(({ id }) => id === 'cp-1/addons/coredns')!.needs).toEqual(['cp-1/addons/api']);
+  });
+
+  test('is a new kubelet too, which waits for the image that every pod begins with', () => {
+    expect(awaited('w-1/kubelet/unit', contextOf())).toEqual(['w-1/runtime/image-pause']);
+  });
+});
+
 describe('metrics-server', () => {
   test('is there when it is asked for: its image on every node, its objects by one control plane', () => {
     const imported = (spec: string): string[] =>
