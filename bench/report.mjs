@@ -171,6 +171,13 @@ three units); manifests, labels and a look whether the API server is ready by ku
 every archive; and for each file a temporary one, a flush and a rename, with a record for reset, where the script unpacks one tar. Importing images one by one does not
 show: the script imports one archive.
 
+What looks like a saving and was left alone; the figures are of a Xeon without instructions for SHA-256:
+
+- Another digest for archives. openssl hashes 270 MB/s with SHA-256, 420 with SHA-512 and 530 with BLAKE2b, which is up to 1 of 60 processor seconds; but the
+  operator's machine would have to hash every new archive once more, and the first host waits for that.
+- Larger pieces of an archive. With 256 KiB for 128 and eight hosts at a time, pieces outlive the young generation of V8, and sending takes Node.js nearly three
+  times the processor time.
+
 ${table(
   ['operator’s process', 'processor', 'memory'],
   Object.keys(runs).map((run) => {
