@@ -81,7 +81,7 @@ function inputOf(script) {
 
 /** What a script says at first that goes on until its input ends, and then to each line. */
 function opening(script, { hosts }) {
-  if (script.includes('flock -n 9; then')) return { said: `locked ${STAMP}\n` };
+  if (script.includes('"$RUN/lock"')) return { said: `locked ${STAMP}\n` };
   if (script.includes('/verify.lock')) return { said: trial(script, hosts) };
   return script.includes('perl -MSocket -MPOSIX') ? { said: '', hear: passage } : undefined;
 }
