@@ -18,7 +18,7 @@ import { artefactVersion } from './deliver-artifacts.ts';
 import { recordedOf } from './steps/drift.ts';
 import { install, installOn, stepsOf, type Installation } from './steps/install.ts';
 import { rolledOut } from './rollout/index.ts';
-import { deliveryStep, fileStep, imageStep, remadeStep, unitStep } from './steps/step-ids.ts';
+import { deliveryStep, fileStep, remadeStep, unitStep } from './steps/step-ids.ts';
 
 export const runtime: Phase<Context> = {
   id: 'runtime',
@@ -88,7 +88,7 @@ export const IMAGES_PROBE = { name: 'images', script: pinned(`timeout -k 2 10 ${
 
 /**
  * What pods on these nodes have to wait for. A node that is asked for an image too early turns to a registry: behind a closed firewall that takes minutes,
- * and elsewhere it keeps bytes that no lock has seen.
+ * and elsewhere it keeps bytes that no lock has seen. Only imports that are due are named: through the others one would wait for the runtime's turn.
  */
 export function awaitedImages(context: Context, nodes: readonly Host[], images: readonly string[]): StepId[] {
   return nodes.flatMap((host) =>
@@ -103,7 +103,7 @@ function importImage(context: Context, host: Host, name: string): Desired {
   const reference = imageReference(name, version);
   const { socket, unit } = containerdPlace(context.facts[host.name]!);
   return {
-    id: imageStep(host, name),
+    id: stepId(host.name, 'runtime', name),
     host: host.name,
     summary: `import the image ${reference}, to stay`,
     action: {

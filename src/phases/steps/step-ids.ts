@@ -47,8 +47,6 @@ export const reloadStep = (host: Named): StepId => stepId(host.name, 'api-endpoi
 export const balancerStep = (observer: Named): StepId => stepId(observer.name, 'api-endpoint', 'balancer');
 /** The host's firewall lets in whom it is to let in. */
 export const admissionStep = (host: Named): StepId => stepId(host.name, 'forwarding', 'admission');
-/** The node's runtime has an image that it keeps. */
-export const imageStep = (host: Named, artefact: string): StepId => stepId(host.name, 'runtime', artefact);
 /** The kubelet of a new node is up, and registers it. */
 export const kubeletUpStep = (host: Named): StepId => stepId(host.name, 'kubelet', 'up');
 /** All units of the host are up. */
