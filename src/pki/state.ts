@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import pLimit from 'p-limit';
 import { sha256Of } from '../base/digest.ts';
 import { bug, isSlipwayError } from '../base/errors.ts';
 import { tryReplacing } from '../base/writable.ts';
@@ -116,6 +117,12 @@ export interface State {
   close(): Promise<void>;
 }
 
+/**
+ * Certificates that are made at a time. Node.js takes all that its threads have finished in one turn of its loop: with those of a thousand hosts no timer
+ * would run for half a minute, and the hosts would give up their locks for want of heartbeats.
+ */
+const ISSUED_AT_ONCE = 16;
+
 type Made = string | Buffer | Promise<string | Buffer>;
 
 export interface StateOptions {
@@ -151,6 +158,7 @@ export async function openState(directory: string, options: StateOptions): Promi
     requests: at('requests'),
   };
   const fresh = new Map<string, IssuedPair>();
+  const issuing = pLimit(ISSUED_AT_ONCE);
   const signers = new Map<Authority, Promise<Signer>>();
   const offered = new Map<Authority, GivenAuthority>();
   let text = await readInventory(directory);
@@ -486,7 +494,7 @@ export async function openState(directory: string, options: StateOptions): Promi
       const key = `${host}/${spec.name}`;
       const pair = signsElsewhere(inventory.authorities[spec.authority])
         ? await signedElsewhere(key, spec)
-        : await issueCertificate(spec, await signerOf(spec.authority), { now: now(), earlier: endsEarlier(key) });
+        : await issuing(async () => issueCertificate(spec, await signerOf(spec.authority), { now: now(), earlier: endsEarlier(key) }));
       const authorityGeneration = inventory.authorities[spec.authority]!.generation;
       const former = inventory.certificates[key];
       const endedSha256 = former && (former.notAfter <= now() ? former.certificateSha256 : former.endedSha256);
@@ -501,6 +509,8 @@ export async function openState(directory: string, options: StateOptions): Promi
       };
       noteCertificate(key, issued);
       fresh.set(key, pair);
+      // Behind those that are waiting: every write is of the whole inventory.
+      await issuing(() => {});
       await record();
       return pair;
     },

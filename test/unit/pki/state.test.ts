@@ -2,6 +2,7 @@ import { createHash, createPrivateKey } from 'node:crypto';
 import { chmod, mkdir, mkdtemp, readFile, readdir, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { openState, stateDirectory, type State } from '../../../src/pki/state.ts';
 import { certificateStatus } from '../../../src/pki/status.ts';
@@ -185,6 +186,22 @@ describe('what is kept', () => {
         expect(onDisk.certificates[`w-${i}/kube-apiserver`]!.keySha256).toBe(sha256(pair.keyPem));
       }),
     );
+  });
+
+  test('lets the event loop turn while it issues many certificates: locks on hosts live on heartbeats', async () => {
+    const state = await open();
+    await state.createAuthority('kubernetes');
+    const hosts = Array.from({ length: 150 }, (_, i) => `w-${i}`);
+    const issuing = Promise.all(hosts.map((host) => state.issue(host, spec())));
+    let [issued, mostInOneTurn] = [0, 0];
+    while (issued < hosts.length) {
+      await Promise.race([setImmediate(), issuing]);
+      const before = issued;
+      issued = hosts.filter((host) => state.issued(host, spec().name)).length;
+      mostInOneTurn = Math.max(mostInOneTurn, issued - before);
+    }
+    await issuing;
+    expect(mostInOneTurn).toBeLessThanOrEqual(32);
   });
 });
 
