@@ -53,14 +53,17 @@ export function makePlan<C>({ phases, skip = [], only }: Work<C>, context: C, st
   const steps = changesTogether([...planned.values()].map((one) => stepOf(one, needed(one.desired))));
   refuseCircles(steps);
   const busy = phases.filter((phase) => steps.some((step) => step.phase === phase.id)).map(({ id, title }) => ({ id, title }));
-  return {
-    get digest() {
-      return digestOfSteps(steps);
-    },
-    phases: busy,
-    steps,
-  };
+  return planOf(busy, steps);
 }
+
+/** Apart from `makePlan`: a getter made there would keep all that was wanted and weighed for as long as the plan lives. */
+const planOf = (phases: Plan['phases'], steps: Plan['steps']): Plan => ({
+  get digest() {
+    return digestOfSteps(steps);
+  },
+  phases,
+  steps,
+});
 
 /** Throws BUG when two steps have one name, or a step needs what no phase wants. */
 function byId(wanted: readonly Desired[]): Map<StepId, Desired> {

@@ -4,7 +4,17 @@ import { plainRenderer } from '../render/plain.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import type { Document } from '../result/documents.ts';
 import { asDocument, formatted } from '../result/formatted.ts';
-import { entriesOf, failureText, logDirectory, onlyLooked, runLogs, verbOf, type Entry, type Failure } from '../run/log-file.ts';
+import {
+  entriesOf,
+  failureText,
+  isOfWholeRun,
+  logDirectory,
+  onlyLooked,
+  runLogs,
+  verbOf,
+  type Entry,
+  type Failure,
+} from '../run/log-file.ts';
 import { writeReport } from '../run/report.ts';
 import { seconds, table } from '../style.ts';
 import { columnsOf, continued } from '../writer.ts';
@@ -23,7 +33,9 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
   const files = await runLogs(io).catch(() => []);
   const output = options['output'] as 'text';
   if (name === undefined) {
-    const runs = await Promise.all(files.slice(-MOST).map(async (file) => runOf(file, await entriesOf(join(directory, file)))));
+    const runs = await Promise.all(
+      files.slice(-MOST).map(async (file) => runOf(file, await entriesOf(join(directory, file), isOfWholeRun))),
+    );
     const rows = runs.map(({ run, began, cluster = '-', verb, result }) => [
       run,
       began.slice(0, 16).replace('T', ' '),
@@ -43,8 +55,8 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
       hint: 'slipway logs lists the last runs; slipway logs last shows the last one',
     });
   }
+  if (report !== undefined) await writeReport(report, join(directory, file));
   const entries = await entriesOf(join(directory, file));
-  if (report !== undefined) await writeReport(report, entries);
   if (output !== 'text')
     io.stdout.write(
       asDocument(output, { apiVersion: 'slipway.dev/v1', kind: 'RunLog', file: join(directory, file), entries } satisfies Document),

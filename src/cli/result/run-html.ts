@@ -1,7 +1,8 @@
 import { groupBy } from '../../base/group.ts';
 import type { EngineEvent } from '../../engine/events.ts';
-import { failureText, type Entry } from '../run/log-file.ts';
+import { failureText, isOfWholeRun, type Entry } from '../run/log-file.ts';
 import { seconds } from '../style.ts';
+import { withoutSecrets } from './formatted.ts';
 import { htmlPage, moment } from './html.ts';
 
 /** From when to when, in milliseconds since 1970. */
@@ -10,11 +11,29 @@ interface Span {
   to: number;
 }
 
-type Done = Span & { host: string; phase: string };
+type Done = Span & { id: string; host: string; phase: string };
+
+/** Events that the page tells of, beside steps that were done. */
+const TOLD = ['run.started', 'run.finished', 'plan.made', 'step.failed', 'step.undone', 'check.done'] as const;
+
+/** What the page needs of a log, without secrets. Of the many steps that were done it keeps names and times alone. */
+async function read(log: AsyncIterable<Entry>): Promise<{ entries: Entry[]; steps: Done[] }> {
+  const entries: Entry[] = [];
+  const steps: Done[] = [];
+  for await (const entry of log) {
+    if (entry.code === 'step.done') {
+      const { id, host, phase } = entry.step;
+      const to = Date.parse(entry.time);
+      steps.push({ id, host, phase, from: to - entry.ms, to });
+    } else if (isOfWholeRun(entry) || TOLD.some((code) => code === entry.code)) entries.push(withoutSecrets(entry));
+  }
+  return { entries, steps };
+}
 
 /** What a run did, as its log tells it. */
-export function runPage(entries: readonly Entry[]): string {
-  const of = <C extends EngineEvent['code']>(code: C): (Extract<EngineEvent, { code: C }> & { time: string })[] =>
+export async function runPage(log: AsyncIterable<Entry>): Promise<string> {
+  const { entries, steps } = await read(log);
+  const of = <C extends (typeof TOLD)[number]>(code: C): (Extract<EngineEvent, { code: C }> & { time: string })[] =>
     entries.filter((entry): entry is Extract<EngineEvent, { code: C }> & { time: string } => entry.code === code);
   const [started] = of('run.started');
   const [finished] = of('run.finished');
@@ -29,12 +48,8 @@ export function runPage(entries: readonly Entry[]): string {
       evidence: failed.some(({ evidence }) => evidence === error.evidence) ? undefined : error.evidence,
     }));
   const ok = finished?.ok === true && failures.length === 0;
-  const steps = of('step.done').map(({ time, ms, step: { host, phase } }): Done => {
-    const to = Date.parse(time);
-    return { host, phase, from: to - ms, to };
-  });
   // They took their time, but nothing of them is left.
-  const doneIds = new Set(of('step.done').map(({ step }) => step.id));
+  const doneIds = new Set(steps.map(({ id }) => id));
   const undone = of('step.undone').filter(({ step }) => doneIds.has(step.id)).length;
   const whole = spanOf(steps);
   // Of the plan a log has its phases and what is due, and not the steps themselves.

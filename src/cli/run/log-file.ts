@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { createWriteStream, mkdirSync, openSync } from 'node:fs';
-import { open, readdir, readFile } from 'node:fs/promises';
+import { open, readdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { messageOf, SlipwayError } from '../../base/errors.ts';
 import { xdgDirectory } from '../../base/files.ts';
@@ -58,16 +58,31 @@ const LOOKING = ['status', 'verify', 'plan', 'upgrade plan', 'doctor', 'certs st
 /** Whether a log is of a command that changes no host. */
 export const onlyLooked = (file: string): boolean => LOOKING.includes(verbOf(file));
 
-/** The last line of a run that was killed may be half a line. */
-export async function entriesOf(path: string): Promise<Entry[]> {
-  return (await readFile(path, 'utf8')).split('\n').flatMap((line) => {
-    try {
-      return [JSON.parse(line) as Entry];
-    } catch {
-      return [];
-    }
-  });
+/** One at a time: the log of a thousand hosts has some 200,000. The last line of a run that was killed may be half a line. */
+export async function* eachEntry(path: string): AsyncGenerator<Entry> {
+  for await (const line of (await open(path)).readLines()) {
+    const entry = entryIn(line);
+    if (entry) yield entry;
+  }
 }
+
+function entryIn(line: string): Entry | undefined {
+  try {
+    return JSON.parse(line) as Entry;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Those that are `wanted`; default: all. */
+export async function entriesOf(path: string, wanted: (entry: Entry) => boolean = () => true): Promise<Entry[]> {
+  const entries: Entry[] = [];
+  for await (const entry of eachEntry(path)) if (wanted(entry)) entries.push(entry);
+  return entries;
+}
+
+/** Whether an entry is about the run as a whole, of which there are few however many hosts it has. */
+export const isOfWholeRun = ({ code }: Entry): boolean => ['opened', 'run.started', 'error', 'ended', 'run.finished'].includes(code);
 
 /** What the first line of a log says: whose run it was. */
 export interface Opened {

@@ -2,13 +2,13 @@ import { rmSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { isSystemError } from '../../base/errors.ts';
-import { withoutSecrets } from '../result/formatted.ts';
 import { escaped } from '../writer.ts';
-import { entriesOf, type Entry } from './log-file.ts';
+import { eachEntry } from './log-file.ts';
 
-/** Writes the page of a run. */
-export async function writeReport(path: string, entries: readonly Entry[]): Promise<void> {
-  await writeFile(path, escaped((await import('../result/run-html.ts')).runPage(withoutSecrets(entries))));
+/** Writes the page of the run that a log tells of. */
+export async function writeReport(path: string, logPath: string): Promise<void> {
+  const { runPage } = await import('../result/run-html.ts');
+  await writeFile(path, escaped(await runPage(eachEntry(logPath))));
 }
 
 /** With the first step of a run the page before is no longer true, and a run that is killed writes no other. */
@@ -20,13 +20,11 @@ export function dropReport(path: string): void {
   }
 }
 
-/** The page of a log, in place of the page before, unless the run has begun nothing. Like a log, it is lost where it cannot be written. Whether there is one. */
+/** The page of a log, in place of the page before. Like a log, it is lost where it cannot be written. Whether there is one. */
 export async function keepReport(path: string, logPath: string): Promise<boolean> {
   try {
-    const entries = await entriesOf(logPath);
-    if (!entries.some(({ code }) => code === 'step.started')) return false;
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });
-    await writeReport(path, entries);
+    await writeReport(path, logPath);
     return true;
   } catch (error) {
     if (!isSystemError(error)) throw error;

@@ -56,10 +56,10 @@ export async function withSession(
   const renderer = await createRenderer(io, { ...options, onFault: (message) => log.write({ code: 'display', message }) });
   const outlets = eventOutlets({ renderer, log, events: options.events, stdout: io.events ?? io.stdout, preliminary: looking === 'ahead' });
   const reportPath = reportPathOf(loaded.cluster.name, io);
-  let isPageOld = reported;
+  let hasPage = false;
   const emit: Emit = (event) => {
-    if (isPageOld && event.code === 'step.started') {
-      isPageOld = false;
+    if (reported && !hasPage && event.code === 'step.started') {
+      hasPage = true;
       dropReport(reportPath);
     }
     outlets.emit(event);
@@ -101,7 +101,7 @@ export async function withSession(
     interrupt.end();
     await outlets.close();
     await log.close();
-    const isKept = reported && (await keepReport(reportPath, log.path));
+    const isKept = hasPage && (await keepReport(reportPath, log.path));
     if (isKept && failure) Object.assign(failure, { reportPath });
   }
 }
