@@ -9,7 +9,7 @@ import type { Declaration, PackageUse } from '../components/component.ts';
 import { crictl } from '../components/crictl.ts';
 import { API_SERVER_UNIT } from '../components/kube-apiserver.ts';
 import { kubelet } from '../components/kubelet.ts';
-import { controlPlanes, isNode, isServer } from '../components/topology.ts';
+import { controlPlanes, isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { OPT } from '../engine/state.ts';
@@ -106,13 +106,12 @@ export const PAUSE = 'image-pause';
 /** In the order in which the host can use them. */
 export function artefactNames(context: Context, host: Host): string[] {
   const binaries = declarations(context, host).flatMap(({ declaration }) => declaration.artefacts ?? []);
-  const all = [...binaries, ...(isNode(host) ? nodeImages(context.cluster) : [])];
-  const others = all.filter((name) => name !== PAUSE && name !== crictl.name);
+  // Images are imported while what follows them arrives: the kubelet's first start waits for pause, and with flanneld the node gets pods.
+  const withImages = (): string[] => [PAUSE, kubelet.name, ...nodeImages(context.cluster).filter((name) => name !== PAUSE)];
   return [
-    // It is imported while the kubelet arrives, whose first start waits for it.
-    ...others.flatMap((name) => (name === kubelet.name ? [PAUSE, name] : [name])),
+    ...binaries.filter((name) => name !== crictl.name).flatMap((name) => (name === kubelet.name ? withImages() : [name])),
     // A node runs without what people look into it with.
-    ...all.filter((name) => name === crictl.name),
+    ...binaries.filter((name) => name === crictl.name),
   ];
 }
 

@@ -77,7 +77,7 @@ describe('the plan of apply', () => {
   test('sends a node what it needs in the order of need', () => {
     const { steps } = makePlan(apply, contextOf(), {});
     expect(steps.flatMap(({ host, action }) => (host === 'w-1' && action.kind === 'artefact' ? [action.name] : [])).join(' ')).toBe(
-      'containerd runc cni-plugins image-pause kubelet flanneld kube-proxy image-coredns crictl',
+      'containerd runc cni-plugins image-pause kubelet image-coredns flanneld kube-proxy crictl',
     );
   });
 
