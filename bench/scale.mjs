@@ -11,7 +11,9 @@ const sizes = (process.argv[2] ?? '10,100,300').split(',').map(Number);
 const only = process.argv[3]?.split(',');
 requireNode();
 await installDependencies();
-if (!process.env.SLIPWAY_BENCH_BUILT) await build();
+/** As the tests run it: on what is built, and without keeping a figure. */
+const isTrial = process.env.SLIPWAY_BENCH_TRIAL !== undefined;
+if (!isTrial && !process.env.SLIPWAY_BENCH_BUILT) await build();
 
 const PLANES = 3;
 const load = (path) => import(`../dist/src/${path}`);
@@ -224,6 +226,7 @@ for (const size of sizes) {
         seconds: rounded(seconds),
       };
       if (code === 0) rows.push(row);
+      else process.exitCode = 1;
       const cells = [
         `${cpuSeconds.toFixed(2)} s`.padStart(10),
         `${((1000 * cpuSeconds) / size).toFixed(1)} ms`.padStart(10),
@@ -241,4 +244,4 @@ for (const size of sizes) {
 // Each run can be measured on its own: a thousand hosts take a while.
 const before = kept('scale')?.rows.filter((row) => !rows.some(({ hosts, run }) => hosts === row.hosts && run === row.run)) ?? [];
 const place = ({ run }) => Object.values(runs).findIndex(({ title }) => title === run);
-keep('scale', { ...described, rows: [...before, ...rows].sort((a, b) => a.hosts - b.hosts || place(a) - place(b)) });
+if (!isTrial) keep('scale', { ...described, rows: [...before, ...rows].sort((a, b) => a.hosts - b.hosts || place(a) - place(b)) });
