@@ -19,7 +19,7 @@ const [{ apply }, { parseCluster }, { gather }, { preflightContext }, { prefligh
   load('src/engine/plan.js'),
   load('src/verbs/open/templates.js'),
 ]);
-(await load('src/base/optimiser.js')).optimiseLate();
+(await load('src/base/tuning.js')).tuneV8();
 
 const recorded = readFileSync(join(import.meta.dirname, '../test/fixtures/facts/bookworm.txt'), 'utf8');
 const [, address] = /inet ([\d.]+)\/\d+ .* host0/.exec(recorded);

@@ -6,7 +6,7 @@ import { setFlagsFromString } from 'node:v8';
 import { Script } from 'node:vm';
 import { build, transform } from 'esbuild';
 import { bytecodePath, chunks, compiled, sealed } from '../bin/load.js';
-import { optimiseLate } from '../dist/src/base/optimiser.js';
+import { tuneV8 } from '../dist/src/base/tuning.js';
 import { bundling } from './bundling.mjs';
 
 const { outputFiles } = await build({
@@ -23,8 +23,8 @@ const sources = await Promise.all(outputFiles.map(async ({ path, text }) => ({ p
 for (const directory of [chunks, compiled]) rmSync(directory, { recursive: true, force: true });
 for (const { path, source } of sources) write(path, source);
 compile();
-// Commands change a flag of V8 when they begin, and load more chunks later.
-optimiseLate();
+// Commands change flags of V8 when they begin, and load more chunks later.
+tuneV8();
 compile();
 
 function compile() {

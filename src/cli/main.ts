@@ -55,8 +55,8 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
           .flat()
           .filter((arg): arg is string => typeof arg === 'string');
         const options = command.opts();
-        const [run, { optimiseLate }] = await Promise.all([spec.load(), import('../base/optimiser.ts')]);
-        optimiseLate();
+        const [run, { tuneV8 }] = await Promise.all([spec.load(), import('../base/tuning.ts')]);
+        tuneV8();
         if (typeof options['events'] === 'string' && options['events'] !== '-') await emptyEvents(options['events']);
         const own = options['events'] === '-' ? besideEvents(io) : io;
         code = await run({ args, options }, options['quiet'] === true ? withoutProgress(own) : own);
