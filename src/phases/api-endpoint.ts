@@ -26,7 +26,7 @@ import { observerOf } from './nodes.ts';
 import { ready } from './ready.ts';
 import { rolledOut } from './rollout/index.ts';
 import { hasGate } from './rollout/one-by-one.ts';
-import { isLoaded, nodesFirst, READYZ, serves } from './rollout/turn.ts';
+import { isLoaded, isStarting, nodesFirst, READYZ, serves } from './rollout/turn.ts';
 import { apiStep, balancerStep, readyStep, reloadStep, servesStep, trustStep, unitStep } from './steps/step-ids.ts';
 
 export const apiEndpoint: Phase<Context> = {
@@ -142,21 +142,25 @@ printf %s ${WATCH} >${WATCH_SCRIPT}
 systemd-run --quiet --collect --unit=${WATCH_UNIT} --property=BindsTo=${API_ENDPOINT_UNIT} /bin/sh ${WATCH_SCRIPT}
 systemctl reload ${API_ENDPOINT_UNIT}`;
 
-/** A load balancer that runs reads its files again, once the API servers that are new in its list serve. */
+/** One that is starting may have read its files already, and takes no order to reload yet. One that does not come up reads them at its next try. */
+const STARTED = sh`systemctl start ${API_ENDPOINT_UNIT} || exit 0\n`;
+
+/** A load balancer that runs, or is about to, reads its files again, once the API servers that are new in its list serve. */
 function withReload(context: Context): (installation: Installation) => Desired[] {
   return (installation) => {
     const { host } = installation;
     const steps = rolledOut(context)(installation);
     const read = steps.filter(({ action }) => action.kind === 'file' && ENDPOINT_READS.includes(action.path)).map(({ id }) => id);
-    // One whose certificate has ended starts anew, and reads them then.
-    if (read.length === 0 || !serves(context, host, API_ENDPOINT_UNIT)) return steps;
+    const runs = serves(context, host, API_ENDPOINT_UNIT);
+    // One that is stopped, or whose certificate has ended, starts anew, and reads them then.
+    if (read.length === 0 || !(runs || isStarting(context, host, API_ENDPOINT_UNIT))) return steps;
     const reload: Desired = {
       id: reloadStep(host),
       host: host.name,
       summary: 'let the API endpoint read its files again',
       action: {
         kind: 'script',
-        script: `{ ${ENDPOINT_HAS_READ}; } || {\n${RELOAD}\n}`,
+        script: `${runs ? '' : STARTED}{ ${ENDPOINT_HAS_READ}; } || {\n${RELOAD}\n}`,
         done: { probe: ENDPOINT_PROBE.name, lines: ['read'] },
       },
       lane: 'reloads',

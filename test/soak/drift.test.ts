@@ -4,7 +4,8 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { sh } from '../../src/base/quote.ts';
 import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
 import { LEASES } from '../../src/components/flanneld.ts';
-import { KUBECTL } from '../../src/components/topology.ts';
+import { KUBECTL, PKI } from '../../src/components/topology.ts';
+import { ENDPOINT_PROBE } from '../../src/phases/api-endpoint.ts';
 import { quota, verify } from '../helpers/breakages.ts';
 import { mended, ROUNDS } from '../helpers/hands.ts';
 import { installedLab } from '../helpers/installed-lab.ts';
@@ -46,6 +47,20 @@ test('a label and a taint that have left the cluster file while the API was down
   expect((await lab.ok('apply', '--yes')).stderr).toContain('no API server answers');
   await lab.ok('apply', '--yes');
   expect(await lab.kubectl("get node w-1 -o jsonpath='{.metadata.labels}{.spec.taints}'")).not.toContain('slow');
+});
+
+test('an API endpoint that is starting while hosts are read, and has read its files by then, gets its new certificate', async () => {
+  const key = `${PKI}/api-endpoint.key`;
+  const slow = '/run/systemd/system/api-endpoint.service.d';
+  // It is starting until the first of its files is replaced.
+  const settings = `[Service]\nTimeoutStartSec=300\nExecStartPost=/bin/sh -c 'until [ ${key} -nt ${slow} ]; do sleep 0.01; done'`;
+  await lab.on('w-1', sh`mkdir ${slow}; printf '%s\n' ${settings} >${slow}/slow.conf; systemctl daemon-reload`);
+  await lab.on('w-1', 'systemctl restart --no-block api-endpoint');
+  await lab.on('w-1', 'until [ "$(systemctl show -P SubState api-endpoint)" = start-post ]; do sleep 0.05; done');
+  await lab.ok('certs', 'renew', 'api-endpoint', '--yes');
+  await lab.on('w-1', `rm -r ${slow}; systemctl daemon-reload`);
+  expect(await lab.on('w-1', ENDPOINT_PROBE.script)).toBe('read');
+  expect((await lab.ok('status', '--drift')).stdout).toContain('No drift');
 });
 
 test('a pod that was taken off the bridge is named, though new ones work, and connected again', async () => {

@@ -32,6 +32,8 @@ export const hasUnit = (...of: Parameters<typeof stateOfUnit>): boolean => isPre
 
 export const isStopped = (...of: Parameters<typeof stateOfUnit>): boolean => isDown(stateOfUnit(...of));
 
+export const isStarting = (...of: Parameters<typeof stateOfUnit>): boolean => stateOfUnit(...of)?.starting === true;
+
 export const serves = (...[context, host, unit]: Parameters<typeof stateOfUnit>): boolean =>
   isUp(stateOfUnit(context, host, unit)) && endedUnits(context).get(host.name)?.includes(unit) !== true;
 

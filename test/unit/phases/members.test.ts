@@ -8,7 +8,7 @@ import { HAS_SERVED } from '../../../src/components/etcd.ts';
 import { FORWARDING_UNIT, LET_IN } from '../../../src/components/forwarding.ts';
 import { BIN } from '../../../src/components/topology.ts';
 import { makePlan, wantedDigest } from '../../../src/engine/plan.ts';
-import { emptyState } from '../../../src/engine/state.ts';
+import { emptyState, type UnitState } from '../../../src/engine/state.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { healthyMembers, knownMembers, MEMBERS_PROBE, peerUrl } from '../../../src/view/members.ts';
@@ -513,5 +513,27 @@ describe('a load balancer that runs', () => {
     const steps = makePlan(join, context, context.states).steps.filter(({ id }) => id.startsWith('w-1/api-endpoint/'));
     expect(steps.map(({ id }) => id)).toEqual(['w-1/api-endpoint/file/etc/slipway/api-endpoint/haproxy.cfg', 'w-1/api-endpoint/reload']);
     expect(steps[1]!.needs).toEqual([steps[0]!.id, 'w-2/ready/units']);
+  });
+});
+
+describe('a load balancer that does not run yet', () => {
+  const stepsWhere = (unit: Partial<UnitState>): readonly Step[] => {
+    const others = running(controlPlanes(['cp-1', 'w-1'], { limit: ['w-2'] }));
+    const { units, ...rest } = others.states['w-1']!;
+    const changed = { ...rest, units: { ...units, [API_ENDPOINT_UNIT]: { ...units[API_ENDPOINT_UNIT]!, ...unit } } };
+    const context = { ...others, states: { ...others.states, 'w-1': changed, 'w-2': emptyState } };
+    return makePlan(join, context, context.states).steps;
+  };
+
+  test.each(['activating', 'inactive'])('may have read its list before that is written, where it is %s and on its way', (active) => {
+    const steps = stepsWhere({ active, starting: true });
+    expect(steps.find(({ id }) => id === 'w-1/api-endpoint/reload')!.action).toMatchObject({
+      script: expect.stringMatching(/^systemctl start api-endpoint.service \|\| exit 0\n/),
+    });
+    expect(stuck(steps)).toEqual([]);
+  });
+
+  test('is not started for a list, where somebody has stopped it', () => {
+    expect(stepsWhere({ active: 'inactive', starting: false }).map(({ id }) => id)).not.toContain('w-1/api-endpoint/reload');
   });
 });
