@@ -29,13 +29,18 @@ export interface BatchOptions {
   giversAuthority?: string | undefined;
 }
 
-/** How what a change had replaced is after its step failed: nothing had been restarted; it serves as before; it does not serve either; it could not be put back; it was not, because what runs cannot be spared. */
-export type PutBack = 'untouched' | 'serving' | 'broken' | 'irreversible' | 'indispensable';
+/**
+ * How what a change had replaced is after its step failed: nothing had been restarted; it serves as before; it does not serve either; systemd does not start
+ * it; it could not be put back; it was not, because what runs cannot be spared.
+ */
+const PUT_BACK = ['untouched', 'serving', 'broken', 'unstartable', 'irreversible', 'indispensable'] as const;
+export type PutBack = (typeof PUT_BACK)[number];
+
+const REPORTED = ['started', 'done', 'failed', 'undone', ...PUT_BACK, 'stopped', 'displaced', 'wants'] as const;
+const REPORT = new RegExp(`^@\\S+ (${REPORTED.join('|')}) (\\d+)$`);
 
 /** What a line of a batch's output says. */
-export type Report =
-  | { kind: 'started' | 'done' | 'failed' | 'undone' | PutBack | 'stopped' | 'displaced' | 'wants'; index: number }
-  | { kind: 'output'; text: string };
+export type Report = { kind: (typeof REPORTED)[number]; index: number } | { kind: 'output'; text: string };
 
 /** What every script of steps begins with. */
 const prelude = ({ run, token }: BatchOptions, waitFor: boolean): Shell =>
@@ -139,11 +144,7 @@ export function deliveryBatch(
 /** Reads one line of a batch's output. A report ends a line, which output without a final newline has begun. */
 export function readReports(line: string, token: string): Report[] {
   const at = line.lastIndexOf(`@${token} `);
-  const match =
-    at >= 0 &&
-    /^@\S+ (started|done|failed|undone|untouched|serving|broken|irreversible|indispensable|stopped|displaced|wants) (\d+)$/.exec(
-      line.slice(at),
-    );
+  const match = at >= 0 && REPORT.exec(line.slice(at));
   if (!match) return [{ kind: 'output', text: line }];
   const report: Report = { kind: match[1] as 'started', index: Number(match[2]) };
   return at === 0 ? [report] : [{ kind: 'output', text: line.slice(0, at) }, report];

@@ -69,6 +69,8 @@ const PUT_BACK = {
   untouched: 'what was written is taken back, and nothing was restarted',
   serving: 'what ran before was put back, and serves again',
   broken: 'what ran before was put back, and does not serve either',
+  unstartable:
+    'the files are as before, and systemd starts nothing from them, as when that of a unit had been deleted: what is new may still run. Apply the former settings',
   irreversible: 'the new version stays, because the one before could not read its data',
   indispensable:
     'nothing was put back, because etcd has no quorum without this member, which is healthy: bring the other members back first',

@@ -52,13 +52,13 @@ describe('a setting with which all units come up, and the API never hears of the
 });
 
 /** Applies the cluster file with these settings of components, which fails, and takes them out of it again. Returns what was said. */
-async function failedWith(lab: TestLab, components: string): Promise<string> {
+async function failedWith(lab: TestLab, components: string, end = 'what ran before was put back, and serves again'): Promise<string> {
   const file = join(lab.directory, 'cluster.yaml');
   const text = await readFile(file, 'utf8');
   await appendFile(file, `  components: { ${components} }\n  rollout: { timeoutSeconds: 45 }\n`);
   const { exitCode, stderr } = await lab.slipway('apply', '--yes');
   await writeFile(file, text);
-  expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/could not wait .*; what ran before was put back, and serves again/)]);
+  expect([exitCode, stderr]).toEqual([1, expect.stringMatching(`could not wait .*; ${end}`)]);
   return stderr;
 }
 
@@ -94,6 +94,18 @@ describe('a setting with which a daemon calls itself healthy, and does no work',
     ],
   ])('is put back where %s', async (_, components, words) => {
     expect(await failedWith(lab, components)).toContain(words);
+  });
+
+  test('is not said to be put back where the file of its unit had been deleted, and the former settings mend it', async () => {
+    await lab.on('cp-1', 'rm /etc/systemd/system/kubelet.service; systemctl daemon-reload');
+    const said = await failedWith(
+      lab,
+      'kubelet: { args: { resolv-conf: /no/such } }',
+      'the files are as before, and systemd starts nothing',
+    );
+    expect(said).toContain('Unit kubelet.service not found');
+    await lab.ok('apply', '--yes');
+    expect(await lab.on('cp-1', 'pgrep -ax kubelet')).not.toContain('/no/such');
   });
 
   test('is put back where the kubelet turns a pod away that ran', async () => {

@@ -53,13 +53,12 @@ s_undo() {
     elif [ ! -d "$s_p" ]; then rm -f "$s_p"; fi || echo "could not put back $s_p"
   done <"$KEPT/paths"
   cat "$KEPT/record" >>"$RECORD"
-  s_is=untouched
   systemctl daemon-reload
   s_units=$(s_due)
-  if [ -n "$s_units" ]; then
-    echo "$s_units" | xargs systemctl restart --no-block
-    s_again && s_is=serving || s_is=broken
-  fi
+  if [ -z "$s_units" ]; then s_is=untouched
+  elif ! echo "$s_units" | xargs systemctl restart --no-block; then s_is=unstartable
+  elif s_again; then s_is=serving
+  else s_is=broken; fi
   while read -r s_i; do s_report undone "$s_i"; done <"$KEPT/done"
   s_report "$s_is" "$1"
 }

@@ -39,6 +39,7 @@ is-active) [ "$2" = --quiet ] || cat ROOT/states/"$2" 2>/dev/null || echo active
 show) printf 'LoadState=loaded\\nNeedDaemonReload=no\\nFragmentPath=\\nActiveState=active\\nMainPID=%s\\n' "$(cat ROOT/pid 2>/dev/null || echo 1)" ;;
 daemon-reload | restart) echo "$* with $(cat ROOT/etc/settings)" >>ROOT/log ;;
 esac
+[ "$1" != restart ] || [ ! -e ROOT/needs ] || [ -e "$(cat ROOT/needs)" ] || { echo "Unit $3 not found." >&2; exit 5; }
 `;
 
 beforeEach(() => {
@@ -182,6 +183,15 @@ describe('a change', () => {
     const outcome = await play(change('bad', gate('echo never; false')));
     expect(now()).toEqual(BEFORE);
     expect(outcome.failures.map(({ putBack, evidence }) => [putBack, evidence])).toEqual([['broken', expect.stringContaining('never')]]);
+  });
+
+  test('does not speak of what ran before where systemd does not start that: a unit whose file had been deleted', async () => {
+    writeFileSync(join(root, 'needs'), inEtc('new'));
+    const { failures } = await play(change('bad'));
+    expect(now()).toEqual(BEFORE);
+    expect(failures.map(({ putBack, evidence }) => [putBack, evidence])).toEqual([
+      ['unstartable', expect.stringContaining('Unit daemon.service not found.')],
+    ]);
   });
 
   test('does not say that it serves again where only the last of its gates does', async () => {
