@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import * as z from 'zod';
 import { SlipwayError, messageOf } from '../base/errors.ts';
 import { digestOf, type Plan } from '../engine/plan.ts';
+import type { Step } from '../engine/step.ts';
 import { PLAN_API_VERSION, type PlanScope } from './plan-document.ts';
 
 /** What of a saved plan is compared. Older versions of Slipway did not write the scope. */
@@ -9,7 +10,11 @@ export interface SavedPlan extends Partial<PlanScope> {
   path: string;
   cluster: string;
   digest: string;
+  steps: readonly SavedStep[];
 }
+
+/** What every version of Slipway has of a step; the rest is only compared. */
+type SavedStep = Pick<Step, 'id' | 'host' | 'summary' | 'reason'>;
 
 /** Fields that came later, and what a step may be, are none of its business. */
 const document = z.object({
@@ -27,10 +32,11 @@ export async function readSavedPlan(path: string): Promise<SavedPlan> {
   try {
     const parsed = document.safeParse(JSON.parse(await readFile(path, 'utf8')));
     if (!parsed.success) throw new Error(parsed.error.issues[0]!.message);
-    const { apiVersion: _, kind: __, steps, ...plan } = parsed.data;
+    const { apiVersion: _, kind: __, ...plan } = parsed.data;
+    const steps = plan.steps.map(({ diff: _diff, ...step }) => step as SavedStep);
     // What a person has read in it is what they agreed to.
-    if (digestOf(steps.map(({ diff: _diff, ...step }) => step)) !== plan.digest) throw new Error('its steps are not those of its digest');
-    return { path, ...plan };
+    if (digestOf(steps) !== plan.digest) throw new Error('its steps are not those of its digest');
+    return { path, ...plan, steps };
   } catch (cause) {
     throw new SlipwayError(`it is no saved plan: ${messageOf(cause)}`, {
       code: 'PLAN_UNREADABLE',
@@ -53,7 +59,7 @@ export function refuseForeignPlan({ path, cluster }: SavedPlan, here: { cluster:
   });
 }
 
-/** Throws PLAN_OUTDATED (refused) unless this plan is the saved one. */
+/** Throws PLAN_OUTDATED (refused), with the steps that differ, unless this plan is the saved one. */
 export function refuseOtherPlan(saved: SavedPlan, plan: Plan, scope: PlanScope): void {
   if (plan.digest === saved.digest) return;
   const other = flagsOf(saved) !== flagsOf(scope) && saved.limit !== undefined;
@@ -65,11 +71,32 @@ export function refuseOtherPlan(saved: SavedPlan, plan: Plan, scope: PlanScope):
       code: 'PLAN_OUTDATED',
       category: 'refused',
       where: { file: saved.path },
+      evidence: other ? undefined : differences(saved.steps, plan.steps),
       hint: other
         ? 'give the flags that it was made with, or make another one: slipway plan --out FILE'
         : 'look at the new plan: slipway plan --out FILE',
     },
   );
+}
+
+/** Of so many steps it is told how they differ. */
+const TOLD = 10;
+
+/** A line for each step that has come, gone or changed. What a step waits for follows from the others, and is not told. */
+function differences(then: readonly SavedStep[], now: readonly Step[]): string | undefined {
+  const saved = new Map(then.map((step) => [step.id, step]));
+  const planned = new Set(now.map(({ id }) => id));
+  const line = (how: string, { host, summary }: SavedStep, why: string): string => `${how.padEnd(8)} ${host}: ${summary} (${why})`;
+  const lines = [
+    ...then.filter(({ id }) => !planned.has(id)).map((step) => line('gone:', step, `before: ${step.reason}`)),
+    ...now.flatMap((step) => {
+      const before = saved.get(step.id);
+      if (before === undefined) return [line('new:', step, step.reason)];
+      if (before.reason !== step.reason) return [line('changed:', step, `${step.reason}, before: ${before.reason}`)];
+      return digestOf({ ...before, needs: [] }) === digestOf({ ...step, needs: [] }) ? [] : [line('changed:', step, 'other content')];
+    }),
+  ];
+  return [...lines.slice(0, TOLD), ...(lines.length > TOLD ? [`and ${lines.length - TOLD} more`] : [])].join('\n') || undefined;
 }
 
 function flagsOf({ limit = [], skipPhase = [] }: Partial<PlanScope>): string {

@@ -117,6 +117,7 @@ describe('a six-line cluster file on three fresh hosts', () => {
     const before = await lab.everywhere(FINGERPRINT);
     const { exitCode, stderr } = await lab.slipway('apply', 'plan.json', '--yes');
     expect(stderr).toContain('[PLAN_OUTDATED]');
+    expect(stderr).toMatch(/\| gone: +cp-1: [^]*\| and \d+ more$/m);
     expect(exitCode).toBe(5);
     expect(await lab.everywhere(FINGERPRINT)).toEqual(before);
     await lab.ok('plan', '--out', 'now.json');

@@ -5,7 +5,9 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { planDocument, planScope } from '../../../src/verbs/plan-document.ts';
 import { readSavedPlan, refuseForeignPlan, refuseOtherPlan } from '../../../src/verbs/saved-plan.ts';
-import { makePlan, type Plan } from '../../../src/engine/plan.ts';
+import type { SlipwayError } from '../../../src/base/errors.ts';
+import { digestOf, makePlan, type Plan } from '../../../src/engine/plan.ts';
+import type { Step } from '../../../src/engine/step.ts';
 import { contextOf } from '../phases/context.ts';
 
 let directory: string;
@@ -44,6 +46,38 @@ describe('a saved plan is refused', () => {
     expect(() => refuseOtherPlan(full, empty, everything)).toThrow(expect.objectContaining(outdated));
     const nothing = await saved(empty);
     expect(() => refuseOtherPlan(nothing, plan, everything)).toThrow(expect.objectContaining(outdated));
+  });
+
+  describe('with what has become otherwise', () => {
+    const [first, second, ...rest] = plan.steps.filter(({ host }) => host === 'w-1') as [Step, Step, ...Step[]];
+    const of = (steps: readonly Step[]): Plan => ({ phases: [], steps, digest: digestOf(steps) });
+    const evidenceOf = async (before: readonly Step[], now: readonly Step[]): Promise<string[] | undefined> => {
+      const found = await saved(of(before));
+      const error = await Promise.resolve()
+        .then(() => refuseOtherPlan(found, of(now), everything))
+        .catch((thrown: SlipwayError) => thrown);
+      return error!.evidence?.split('\n');
+    };
+    const start: Step = { ...first, summary: 'start kubelet.service', reason: 'is activating' };
+
+    test.each<[string, Step[], string]>([
+      ['a step more', [start, { ...second, summary: 'write /a', reason: 'new' }], 'new:     w-1: write /a (new)'],
+      ['a step less', [], 'gone:    w-1: start kubelet.service (before: is activating)'],
+      ['another reason', [{ ...start, reason: 'is failed' }], 'changed: w-1: start kubelet.service (is failed, before: is activating)'],
+      ['another action', [{ ...start, action: { kind: 'script', script: ':' } }], 'changed: w-1: start kubelet.service (other content)'],
+    ])('%s', async (_, now, line) => {
+      expect(await evidenceOf([start], now)).toEqual([line]);
+    });
+
+    test('and not with the steps that only wait for it', async () => {
+      const now = [{ ...second, needs: [start.id] }, start];
+      expect(await evidenceOf([{ ...second, needs: [] }], now)).toEqual(['new:     w-1: start kubelet.service (is activating)']);
+    });
+
+    test('of many steps the first ten', async () => {
+      const lines = await evidenceOf([], rest.slice(0, 25));
+      expect([lines!.length, lines!.at(-1)]).toEqual([11, 'and 15 more']);
+    });
   });
 
   test.each([
