@@ -171,10 +171,12 @@ three units); manifests, labels and a look whether the API server is ready by ku
 every archive; and for each file a temporary one, a flush and a rename, with a record for reset, where the script unpacks one tar. Importing images one by one does not
 show: the script imports one archive.
 
-What looks like a saving and was left alone; the figures are of a Xeon without instructions for SHA-256:
+What looks like a saving and was left alone; the figures are of a Xeon without instructions for SHA-256, where no other processor is named:
 
 - Another digest for archives. openssl hashes 270 MB/s with SHA-256, 420 with SHA-512 and 530 with BLAKE2b, which is up to 1 of 60 processor seconds; but the
   operator's machine would have to hash every new archive once more, and the first host waits for that.
+- Lighter compression on fast links. Four binaries of Kubernetes 1.37.3, 396 MB, are 99 MB with \`zstd -3\`, and an EPYC undoes that in 0.42 processor seconds. \`zstd -1\`
+  saves 0.02 of them for 10 MB more, \`zstd --fast=1\` 0.09 for 24, lz4 0.13 for 59; sshd and the digest alone take 0.004 for each MB there, which is 0.04, 0.10 and 0.24.
 - Larger pieces of an archive. With 256 KiB for 128 and eight hosts at a time, pieces outlive the young generation of V8, and sending takes Node.js nearly three
   times the processor time.
 
