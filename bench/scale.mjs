@@ -190,6 +190,7 @@ const runs = {
   verify: { title: 'verify', args: () => ['verify'] },
   status: { title: 'status', args: () => ['status'] },
   network: { title: 'verify --network', args: () => ['verify', '--network'] },
+  doctor: { title: 'doctor', args: () => ['doctor'] },
   repair: {
     title: 'a repair of one host',
     args: ([host]) => ['repair', '--limit', host, '--yes'],

@@ -171,6 +171,14 @@ export const wellBeing = (host, { hosts, version, script }) => {
   };
 };
 
+/** What doctor is told: nothing but a log, which is as long as one of a host that has run for a while. */
+export function examined({ name }) {
+  const line = (i) =>
+    `2027-01-04T10:00:00+0000 ${name} kubelet[812]: I0104 10:00:00.${i} 812 reconciler_common.go:251] "Volume is attached" pod="shop/web-${i}" ` +
+    `podUID="${createHash('md5').update(`${name} ${i}`).digest('hex')}" volume="kubernetes.io/projected/kube-api-access"`;
+  return { log: Array.from({ length: 3000 }, (_, i) => line(i)).join('\n') };
+}
+
 /** What the observer of a trial prints until it is told to end. */
 export function trial(script, hosts) {
   const pods = /^set -- .*/m.exec(script)[0].match(/echo-\d+/g);

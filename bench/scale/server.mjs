@@ -1,7 +1,7 @@
 // Many hosts in one process: an SSH server on every address of 127.0.0.0/8 that speaks the protocol of src/remote/script.ts and runs nothing.
 import { once } from 'node:events';
 import ssh2 from 'ssh2';
-import { calls, gathered, STAMP, trial, wellBeing } from './answers.mjs';
+import { calls, examined, gathered, STAMP, trial, wellBeing } from './answers.mjs';
 
 /** `world`: hosts, their states, the `version` that runs, and the one that a verification finds `reached`. It may change at any time. */
 export async function startServer(hostKey, world) {
@@ -112,7 +112,7 @@ function answer(script, host, world) {
   if (token) return [...script.matchAll(/^s_begin (\d+) /gm)].map(([, i]) => `@${token} started ${i}\n@${token} done ${i}\n`).join('');
   const probes = [...script.matchAll(/^printf '\\n@probe %s\\n' (\S+); cat /gm)].map(([, id]) => id);
   if (probes.length > 0) {
-    const all = wellBeing(host, { hosts: world.hosts, version: world.reached, script });
+    const all = probes.includes('log') ? examined(host) : wellBeing(host, { hosts: world.hosts, version: world.reached, script });
     const text = (id) => (typeof all[id] === 'function' ? all[id]() : all[id]);
     return `${probes.map((id) => `\n@probe ${id}\n${text(id) ?? ''}`).join('')}\n@probe end\n`;
   }

@@ -38,11 +38,12 @@ export function bytesOfFile(path: string, size: number): Bytes {
 export function tar(entries: readonly TarEntry[]): Bytes {
   const sorted = [...entries].sort((a, b) => (a.name < b.name ? -1 : 1));
   const size = sorted.reduce((sum, { content }) => sum + BLOCK + padded(content?.size ?? 0), 0) + 2 * BLOCK;
-  return { size, read: () => write(sorted) };
+  return { size, read: () => tarStream(sorted) };
 }
 
-async function* write(entries: readonly TarEntry[]): AsyncGenerator<Uint8Array> {
-  for (const entry of entries) {
+/** Of entries that are not known beforehand, in the order in which they come. */
+export async function* tarStream(entries: Iterable<TarEntry> | AsyncIterable<TarEntry>): AsyncGenerator<Uint8Array> {
+  for await (const entry of entries) {
     yield header(entry);
     if (!entry.content) continue;
     const { size, read } = entry.content;

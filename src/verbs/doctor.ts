@@ -1,4 +1,3 @@
-import pLimit from 'p-limit';
 import { LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { asFarAsKnown, declarations, unitsIn } from '../components/declare.ts';
 import { isControlPlane, isEtcdMember, KUBECTL } from '../components/topology.ts';
@@ -6,6 +5,7 @@ import type { Host } from '../config/cluster.ts';
 import { isSlipwayError, messageOf, SlipwayErrors, type SlipwayError } from '../base/errors.ts';
 import { sh } from '../base/quote.ts';
 import { parseProbes, probeScript } from '../checks/verify/probe.ts';
+import type { Gathered } from '../engine/pipeline.ts';
 import type { Context } from '../phases/context/context.ts';
 import { hostsToRead, ownedUnits } from '../phases/context/gather.ts';
 import { outputTimesOf } from '../view/nodes.ts';
@@ -18,10 +18,11 @@ const PATIENCE = 30;
 const AT_ONCE = 16;
 
 /** By file name: a text, or data for a file of JSON. */
-type Files = Record<string, string | object>;
+export type Files = Record<string, string | object>;
 
 export interface Examined {
-  files: Files;
+  /** Host by host, as they answer; further ones are asked as these are taken. Fails when the run is stopped. */
+  files: AsyncIterable<Files>;
   /** Why no host could be read. */
   problem?: SlipwayError;
 }
@@ -38,15 +39,29 @@ export async function examine(open: OpenCluster): Promise<Examined> {
   });
   if (isSlipwayError(gathered)) {
     const { needed } = hostsToRead(open.cluster, open.limit);
-    return { files: await together(needed, (host) => despite(open, { host, error: gathered })), problem: gathered };
+    return { files: together(needed, (host) => despite(open, { host, error: gathered })), problem: gathered };
   }
-  const { context } = gathered;
-  const files = await together(context.cluster.hosts, (host) => filesOf(open, { context, host }));
-  return { files: { 'status.json': everythingOf(gathered), ...files } };
+  return { files: allOf(open, gathered) };
 }
 
-const together = async (hosts: readonly Host[], ask: (host: Host) => Promise<Files>): Promise<Files> =>
-  Object.fromEntries((await pLimit(AT_ONCE).map(hosts, ask)).flatMap((files) => Object.entries(files)));
+async function* allOf(open: OpenCluster, gathered: Gathered<Context>): AsyncGenerator<Files> {
+  const { context } = gathered;
+  yield { 'status.json': everythingOf(gathered) };
+  yield* together(context.cluster.hosts, (host) => filesOf(open, { context, host }));
+}
+
+/** In the order of their answers: a host that hangs takes one place, and keeps nobody waiting. */
+async function* together(hosts: readonly Host[], ask: (host: Host) => Promise<Files>): AsyncGenerator<Files> {
+  const left = [...hosts];
+  const asked = new Map<Host, Promise<Files>>();
+  while (left.length + asked.size > 0) {
+    for (const host of left.splice(0, AT_ONCE - asked.size)) asked.set(host, ask(host));
+    // Not a race for the files themselves: whoever has not answered yet would keep those of all winners.
+    const first = await Promise.race([...asked].map(([host, files]) => files.then(() => host)));
+    yield await asked.get(first)!;
+    asked.delete(first);
+  }
+}
 
 async function filesOf(open: OpenCluster, { context, host }: { context: Context; host: Host }): Promise<Files> {
   const facts = context.facts[host.name];

@@ -1,15 +1,15 @@
-import { readFile } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { createGzip } from 'node:zlib';
-import { Readable } from 'node:stream';
-import { bytesOf, tar } from '../../artifacts/tar.ts';
+import { pipeline } from 'node:stream/promises';
+import { bytesOf, tarStream, type TarEntry } from '../../artifacts/tar.ts';
 import { size } from '../../base/words.ts';
 import { writePrivateFile } from '../../pki/private-files.ts';
-import { examine } from '../../verbs/doctor.ts';
+import { examine, type Files } from '../../verbs/doctor.ts';
 import { lockPathOf } from '../../verbs/open/store.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { handedOn, jsonLine } from '../result/formatted.ts';
-import { entriesOf, logDirectory, runLogsOf } from '../run/log-file.ts';
+import { eachEntry, logDirectory, runLogsOf } from '../run/log-file.ts';
 import { withSession } from '../run/session.ts';
 import { errorText } from '../result/error-text.ts';
 import { painter } from '../style.ts';
@@ -21,7 +21,10 @@ import { globalOptions, refuseUnreplaceable } from './options.ts';
 /** How many runs with this cluster go along, the last ones; and as many that only looked. */
 const RUNS = 5;
 
-/** One file for somebody who helps: what the hosts, the cluster file and the last runs tell, without any secret. */
+/** A file of the archive, without secrets. */
+type Packed = [path: string, text: string];
+
+/** One file for somebody who helps: what the hosts, the cluster file and the last runs tell, without any secret. It is written while hosts answer: a thousand tell a gigabyte. */
 export const doctor: Handler = async ({ options: given }, io) => {
   // Of this command --output is the file.
   const options = globalOptions({ ...given, output: 'text' });
@@ -32,19 +35,20 @@ export const doctor: Handler = async ({ options: given }, io) => {
     const { files, problem } = await examine(session);
     if (problem) io.stderr.write(`${errorText(problem, painter(io.color.stderr), columnsOf(io.stderr))}\n`);
     const unread = problem && { 'unread.txt': `${errorText(problem, painter(false))}\n` };
-    const texts = Object.entries({ ...files, ...unread, ...(await ownFiles(options.file)) });
-    const found = [...texts.map(([path, content]) => [path, handedOn(content)] as const), ...(await lastLogs(options.file, io))];
-    const entries = found.map(([path, text]) => ({
-      name: `${name}/${path}`,
-      mode: 0o600,
-      content: bytesOf(text),
-    }));
-    const bytes = await Readable.from(tar(entries).read()).pipe(createGzip()).toArray();
-    const packed = Buffer.concat(bytes as Buffer[]);
-    await writePrivateFile(output, packed);
+    const own = { ...(await ownFiles(options.file)), ...unread };
+    let count = 0;
+    async function* entries(): AsyncGenerator<TarEntry> {
+      for (const source of [handed(files), handed([own]), lastLogs(options.file, io)]) {
+        for await (const [path, content] of source) {
+          count++;
+          yield { name: `${name}/${path}`, mode: 0o600, content: bytesOf(content) };
+        }
+      }
+    }
+    await pipeline(tarStream(entries()), createGzip(), (packed: AsyncIterable<Buffer>) => writePrivateFile(output, packed));
     await session.end();
     io.stderr.write(
-      `${output} has ${entries.length} files (${size(packed.length)}), without keys, tokens and passwords. Names and addresses are in it: look through it first.\n`,
+      `${output} has ${count} files (${size((await stat(output)).size)}), without keys, tokens and passwords. Names and addresses are in it: look through it first.\n`,
     );
     return exitCodes.ok;
   });
@@ -56,8 +60,16 @@ async function ownFiles(file: string): Promise<Record<string, string>> {
   return Object.fromEntries(paths.map((path, i) => [basename(path), texts[i]!]));
 }
 
-async function lastLogs(file: string, io: Io): Promise<(readonly [name: string, text: string])[]> {
-  const runs = await runLogsOf(file, { io, most: RUNS });
-  const logs = await Promise.all(runs.map((run) => entriesOf(join(logDirectory(io), run)).catch(() => [])));
-  return runs.map((run, i) => [run, logs[i]!.map(jsonLine).join('')]);
+async function* handed(all: Iterable<Files> | AsyncIterable<Files>): AsyncGenerator<Packed> {
+  for await (const files of all) for (const [path, content] of Object.entries(files)) yield [path, handedOn(content)];
+}
+
+async function* lastLogs(file: string, io: Io): AsyncGenerator<Packed> {
+  for (const run of await runLogsOf(file, { io, most: RUNS })) yield [run, await linesOf(join(logDirectory(io), run)).catch(() => '')];
+}
+
+async function linesOf(log: string): Promise<string> {
+  let lines = '';
+  for await (const entry of eachEntry(log)) lines += jsonLine(entry);
+  return lines;
 }

@@ -5,6 +5,7 @@ import { exitCodes } from '../result/exit-code.ts';
 import type { Document } from '../result/documents.ts';
 import { asDocument, formatted } from '../result/formatted.ts';
 import {
+  eachEntry,
   entriesOf,
   failureText,
   isOfWholeRun,
@@ -55,19 +56,19 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
       hint: 'slipway logs lists the last runs; slipway logs last shows the last one',
     });
   }
-  if (report !== undefined) await writeReport(report, join(directory, file));
-  const entries = await entriesOf(join(directory, file));
+  const path = join(directory, file);
+  if (report !== undefined) await writeReport(report, path);
   if (output !== 'text')
     io.stdout.write(
-      asDocument(output, { apiVersion: 'slipway.dev/v1', kind: 'RunLog', file: join(directory, file), entries } satisfies Document),
+      asDocument(output, { apiVersion: 'slipway.dev/v1', kind: 'RunLog', file: path, entries: await entriesOf(path) } satisfies Document),
     );
   else {
     const { handle } = plainRenderer(io.stdout, { verbose: options['verbose'] === true });
-    for (const entry of entries) {
+    for await (const entry of eachEntry(path)) {
       if (entry.code === 'error') io.stdout.write(errorLines(entry));
       else if (entry.code !== 'opened' && entry.code !== 'ended' && entry.code !== 'remote' && entry.code !== 'display') handle(entry);
     }
-    io.stderr.write(`All of it: ${join(directory, file)}\n`);
+    io.stderr.write(`All of it: ${path}\n`);
   }
   return exitCodes.ok;
 };

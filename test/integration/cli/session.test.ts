@@ -1,5 +1,5 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { mkdir, mkdtemp, readFile, writeFile } from 'node:fs/promises';
+import { existsSync, readFileSync, statSync, watch } from 'node:fs';
+import { mkdir, mkdtemp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { Writable } from 'node:stream';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
@@ -100,6 +100,20 @@ test('the logs that doctor packs are still JSON', async () => {
   await slipway('doctor', '--output', packed);
   const { stdout } = await execa('tar', ['-xzOf', packed, '--wildcards', `*/${basename(log.path)}`]);
   expect(eventsIn(stdout).at(-1)).toMatchObject({ message: 'said "token: ***"' });
+});
+
+test('a doctor that is interrupted while it writes leaves the file of another day, and nothing else', async () => {
+  const place = await mkdtemp(join(directory, 'packed-'));
+  const packed = join(place, 'doctor.tar.gz');
+  await writeFile(packed, 'former');
+  const watcher = watch(place, (_, name) => {
+    if (name?.startsWith('.doctor.tar.gz.') && statSync(join(place, name), { throwIfNoEntry: false })?.size) {
+      watcher.close();
+      io.interrupt();
+    }
+  });
+  const code = await slipway('doctor', '--output', packed).finally(() => watcher.close());
+  expect([code, await readdir(place), await readFile(packed, 'utf8')]).toEqual([130, ['doctor.tar.gz'], 'former']);
 });
 
 test.each(['json', 'xml', 'html'])('verify replaces the report of another day when no host can be read: %s', async (format) => {

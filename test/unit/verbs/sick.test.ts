@@ -1,10 +1,11 @@
-import { describe, expect, test } from '@jest/globals';
+import { setImmediate } from 'node:timers/promises';
+import { describe, expect, jest, test } from '@jest/globals';
 import { SlipwayError } from '../../../src/base/errors.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { IMAGES_PROBE } from '../../../src/phases/runtime.ts';
 import { createAuthority } from '../../../src/pki/authorities.ts';
 import { certificates } from '../../../src/verbs/certificates.ts';
-import { examine } from '../../../src/verbs/doctor.ts';
+import { examine, type Examined } from '../../../src/verbs/doctor.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { status, type Problem } from '../../../src/verbs/status.ts';
 import { verify } from '../../../src/verbs/verify.ts';
@@ -55,6 +56,12 @@ function withUnread(context: Context, category: SlipwayError['category'] = 'unre
   return { ...context, cluster, clusterId: 'a1', facts: Object.fromEntries(facts) as Context['facts'], unread: [{ host, error }] };
 }
 
+async function namesIn({ files }: Examined): Promise<string[]> {
+  const names: string[] = [];
+  for await (const some of files) names.push(...Object.keys(some));
+  return names;
+}
+
 describe('without a control plane that alone knows its address', () => {
   const open = opened(withUnread(running()));
 
@@ -65,7 +72,7 @@ describe('without a control plane that alone knows its address', () => {
 
   test('certs status and doctor tell of the others', async () => {
     expect((await certificates(open)).certificates).toContainEqual(expect.objectContaining({ host: 'cp-1', name: 'etcd-peer' }));
-    expect(Object.keys((await examine(open)).files)).toContain('cp-1/log.txt');
+    expect(await namesIn(await examine(open))).toContain('cp-1/log.txt');
   });
 });
 
@@ -156,13 +163,41 @@ describe('a host that lets us in, and hangs', () => {
   });
 
   test('gives doctor its logs beside the reason', async () => {
-    expect(Object.keys((await examine(opened(context))).files)).toEqual(expect.arrayContaining(['cp-2/log.txt', 'cp-2/unread.txt']));
+    expect(await namesIn(await examine(opened(context)))).toEqual(expect.arrayContaining(['cp-2/log.txt', 'cp-2/unread.txt']));
   });
 
   test('does so also where no host was read', async () => {
     const { error } = context.unread![0]!;
-    const { files, problem } = await examine({ ...opened(context), gather: () => Promise.reject(error) });
-    expect([problem, Object.keys(files)]).toEqual([error, expect.arrayContaining(['cp-2/log.txt'])]);
+    const examined = await examine({ ...opened(context), gather: () => Promise.reject(error) });
+    expect([examined.problem, await namesIn(examined)]).toEqual([error, expect.arrayContaining(['cp-2/log.txt'])]);
+  });
+});
+
+describe('doctor, with a hundred hosts', () => {
+  const context = running();
+  const hosts = Array.from({ length: 100 }, (_, i) => ({ ...context.cluster.hosts.at(-1)!, name: `w-${i}` }));
+  const open: OpenCluster = {
+    ...opened({ ...context, cluster: { ...context.cluster, hosts } }),
+    gather: () => Promise.reject(new SlipwayError('no facts', { code: 'REMOTE_TIMEOUT', category: 'failed' })),
+  };
+
+  test('asks no more of them while nobody takes what they have told', async () => {
+    const runner = jest.fn(open.runner);
+    const { files } = await examine({ ...open, runner });
+    await files[Symbol.asyncIterator]().next();
+    await setImmediate();
+    expect(runner).toHaveBeenCalledTimes(16);
+  });
+
+  test('goes on with all others while one hangs', async () => {
+    let release!: () => void;
+    const released = new Promise<void>((resolve) => (release = resolve));
+    const runner: OpenCluster['runner'] = (host) => (host === 'w-0' ? released.then(() => open.runner(host)) : open.runner(host));
+    const logs: string[] = [];
+    for await (const files of (await examine({ ...open, runner })).files) {
+      if (logs.push(...Object.keys(files).filter((name) => name.endsWith('/log.txt'))) === 99) release();
+    }
+    expect([new Set(logs).size, logs.at(-1)]).toEqual([100, 'w-0/log.txt']);
   });
 });
 
