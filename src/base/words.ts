@@ -3,9 +3,19 @@ export function list(words: readonly string[]): string {
   return words.length < 2 ? words.join('') : `${words.slice(0, -1).join(', ')} and ${words.at(-1)!}`;
 }
 
+/** So many names are taken in at a glance. */
+const FEW = 6;
+
 /** As `list`, of hosts or other things; of many of them only how many, and some. */
 export function several(names: readonly string[], things = 'hosts'): string {
-  return names.length <= 6 ? list(names) : `${names.length} ${things} (${names.slice(0, 5).join(', ')}, ...)`;
+  return names.length <= FEW ? list(names) : `${names.length} ${things} (${names.slice(0, 5).join(', ')}, ...)`;
+}
+
+/** Many hosts by the few of `all` that are not among them: `all 300 hosts`, `all hosts but cp-1`. Undefined where that is no shorter. */
+export function nearlyAll(hosts: readonly string[], all: readonly string[]): string | undefined {
+  if (hosts.length <= FEW || all.length - hosts.length > FEW) return undefined;
+  const others = all.filter((name) => !hosts.includes(name));
+  return others.length === 0 ? `all ${all.length} hosts` : `all hosts but ${list(others)}`;
 }
 
 /** `1 host`, `2 hosts`. */

@@ -1,3 +1,5 @@
+import { nearlyAll } from '../base/words.ts';
+
 /** Something that stands in the way (error) or that somebody should know (warning). */
 export interface Finding {
   /** The id of the check that found it. */
@@ -9,6 +11,11 @@ export interface Finding {
   what: string;
   /** The way out: a sentence or a command. */
   hint: string;
+}
+
+/** What was found and on which of `all` hosts. */
+export function findingText({ hosts, what }: Pick<Finding, 'hosts' | 'what'>, all: readonly string[]): string {
+  return hosts.length === 0 ? what : `${nearlyAll(hosts, all) ?? hosts.join(', ')}: ${what}`;
 }
 
 /** The code of an error that a check causes: `PREFLIGHT_DISK_SPACE`. */

@@ -1,4 +1,5 @@
 import { SlipwayError, SlipwayErrors } from '../../base/errors.ts';
+import { nearlyAll } from '../../base/words.ts';
 import { checkCode, type Finding } from '../check.ts';
 import { architecture } from './architecture.ts';
 import { capacity } from './capacity.ts';
@@ -79,8 +80,8 @@ export function preflight(context: PreflightContext, checks = preflightChecks): 
   return [...all.filter(({ severity }) => severity === 'error'), ...all.filter(({ severity }) => severity === 'warning')];
 }
 
-/** The refusal that the errors among the findings amount to; undefined when there are none. */
-export function preflightError(findings: readonly Finding[]): SlipwayErrors | undefined {
+/** The refusal that the errors among the findings amount to; undefined when there are none. `all`: the names of the cluster's hosts. */
+export function preflightError(findings: readonly Finding[], all: readonly string[]): SlipwayErrors | undefined {
   const errors = findings.filter(({ severity }) => severity === 'error');
   if (errors.length === 0) return undefined;
   return new SlipwayErrors(
@@ -88,7 +89,7 @@ export function preflightError(findings: readonly Finding[]): SlipwayErrors | un
     { code: 'PREFLIGHT_FAILED', category: 'refused', hint: 'Mend what is named and run the same command again.' },
     errors.map(
       ({ check, hosts, what, hint }) =>
-        new SlipwayError(hosts.length === 0 ? what : `${list(hosts)}: ${what}`, {
+        new SlipwayError(hosts.length === 0 ? what : `${nearlyAll(hosts, all) ?? list(hosts)}: ${what}`, {
           code: checkCode('PREFLIGHT', check),
           category: 'refused',
           where: hosts.length === 1 ? { host: hosts[0]! } : {},

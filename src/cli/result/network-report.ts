@@ -1,3 +1,4 @@
+import { findingText } from '../../checks/check.ts';
 import type { NetworkReport } from '../../verbs/verify-network.ts';
 import { seconds, table, type Paint } from '../style.ts';
 import { continued } from '../writer.ts';
@@ -23,7 +24,7 @@ export function networkText(report: NetworkReport, paint: Paint): string {
     .join(', ');
   const findings = report.findings.map(({ severity, hosts, what, hint }) =>
     [
-      `${severity === 'error' ? paint('red', 'FAIL') : paint('yellow', 'warn')}  ${hosts.length > 0 ? `${hosts.join(', ')}: ` : ''}${continued(what)}`,
+      `${severity === 'error' ? paint('red', 'FAIL') : paint('yellow', 'warn')}  ${continued(findingText({ hosts, what }, report.hosts))}`,
       `      ${paint('cyan', 'next:')} ${hint}`,
     ].join('\n'),
   );

@@ -1,4 +1,5 @@
 import { ownVersion } from '../../base/package-root.ts';
+import { findingText } from '../../checks/check.ts';
 import { preflightContext } from '../../checks/preflight/context.ts';
 import { preflight as judge, preflightChecks, preflightError } from '../../checks/preflight/index.ts';
 import { pathMtu } from '../../checks/preflight/path-mtu.ts';
@@ -42,9 +43,9 @@ export function runPreflight(
   const findings = judge({ ...preflightContext(context, network), ownVersion: ownVersion() }, checks).filter(
     ({ hosts }) => limit === undefined || hosts.length === 0 || hosts.some((host) => limit.includes(host)),
   );
-  for (const { severity, hosts, what, hint } of findings) {
-    if (severity === 'warning') emit({ code: 'warning', message: hosts.length > 0 ? `${hosts.join(', ')}: ${what}` : what, hint });
-  }
-  const error = preflightError(findings);
+  const all = context.cluster.hosts.map(({ name }) => name);
+  for (const found of findings)
+    if (found.severity === 'warning') emit({ code: 'warning', message: findingText(found, all), hint: found.hint });
+  const error = preflightError(findings, all);
   if (error) throw error;
 }

@@ -1,6 +1,6 @@
 import { gatherErrors, SlipwayError } from '../../base/errors.ts';
 import { sh, type Shell } from '../../base/quote.ts';
-import { checkCode } from '../../checks/check.ts';
+import { checkCode, findingText } from '../../checks/check.ts';
 import { upgradeChecks } from '../../checks/upgrade/index.ts';
 import type { UpgradeCheck } from '../../checks/upgrade/rehearsal.ts';
 import type { Host } from '../../config/cluster.ts';
@@ -82,8 +82,8 @@ export async function rehearse(
     return run({ ...known, told: told.filter((line) => !line.startsWith(FAILED)) }).map((found) => ({ id, ...found }));
   });
   const isInTheWay = ({ severity }: (typeof findings)[number]): boolean => severity === 'error' && context.upgrading?.force !== true;
-  for (const { hosts, what, hint } of findings.filter((found) => !isInTheWay(found)))
-    emit({ code: 'warning', message: hosts.length > 0 ? `${hosts.join(', ')}: ${what}` : what, hint });
+  const all = cluster.hosts.map(({ name }) => name);
+  for (const found of findings) if (!isInTheWay(found)) emit({ code: 'warning', message: findingText(found, all), hint: found.hint });
   const errors = findings.filter(isInTheWay).map(
     ({ id, hosts, what, hint }) =>
       new SlipwayError(what, {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import type { Finding } from '../../../src/checks/check.ts';
+import { findingText, type Finding } from '../../../src/checks/check.ts';
 import { preflightChecks, preflightError } from '../../../src/checks/preflight/index.ts';
 import { componentVersions } from '../../../src/artifacts/catalogue.ts';
 import { preflightContext } from '../../../src/checks/preflight/context.ts';
@@ -9,11 +9,14 @@ describe('preflightError', () => {
   const error = (hosts: string[], what: string): Finding => ({ check: 'disk-space', severity: 'error', hosts, what, hint: 'Free some.' });
 
   test('warnings alone refuse nothing', () => {
-    expect(preflightError([{ ...error(['w-1'], 'x'), severity: 'warning' }])).toBeUndefined();
+    expect(preflightError([{ ...error(['w-1'], 'x'), severity: 'warning' }], ['w-1'])).toBeUndefined();
   });
 
   test('refuses with every error, its hosts, its code and its way out', () => {
-    const refusal = preflightError([error(['w-1'], 'it is full'), error(['w-1', 'w-2'], 'they are full'), error([], 'all is full')])!;
+    const refusal = preflightError(
+      [error(['w-1'], 'it is full'), error(['w-1', 'w-2'], 'they are full'), error([], 'all is full')],
+      ['w-1', 'w-2'],
+    )!;
     expect([refusal.message, refusal.code, refusal.category]).toEqual([
       '3 things stand in the way; nothing was changed',
       'PREFLIGHT_FAILED',
@@ -24,7 +27,14 @@ describe('preflightError', () => {
       ['w-1 and w-2: they are full', 'PREFLIGHT_DISK_SPACE', {}, 'Free some.'],
       ['all is full', 'PREFLIGHT_DISK_SPACE', {}, 'Free some.'],
     ]);
-    expect(preflightError([error([], 'x')])!.message).toBe('one thing stands in the way; nothing was changed');
+    expect(preflightError([error([], 'x')], [])!.message).toBe('one thing stands in the way; nothing was changed');
+  });
+
+  test('what is true of all workers does not begin with their names, nor as a warning', () => {
+    const all = ['cp-1', ...Array.from({ length: 299 }, (_, i) => `w-${i}`)];
+    const found = error(all.slice(1), 'swap is on');
+    const said = 'all hosts but cp-1: swap is on';
+    expect([preflightError([found], all)!.errors[0]!.message, findingText(found, all)]).toEqual([said, said]);
   });
 });
 

@@ -60,7 +60,7 @@ describe('docs/errors.md', () => {
 });
 
 test('findings of checks have the codes of that page', () => {
-  const refusal = preflightError([{ check: 'disk-space', severity: 'error', hosts: [], what: 'x', hint: 'y' }])!;
+  const refusal = preflightError([{ check: 'disk-space', severity: 'error', hosts: [], what: 'x', hint: 'y' }], [])!;
   expect(refusal.errors[0]!.code).toBe(checkCode('PREFLIGHT', 'disk-space'));
   const failure = verifyError([{ id: 'api-server', title: '', ok: 'fail', message: 'x' }])!;
   expect(failure.errors[0]!.code).toBe(checkCode('VERIFY', 'api-server'));
