@@ -1,7 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { expect } from '@jest/globals';
 import { parse } from 'yaml';
 import { packageRoot } from '../../src/base/package-root.ts';
+import { entriesOf, logDirectory, runLogsOf, type Entry } from '../../src/cli/run/log-file.ts';
 import type { TestLab } from './lab.ts';
 
 /** What a client of client.py prints. */
@@ -50,4 +52,34 @@ export async function startClients(lab: TestLab, host: string, service?: string)
       return (await Promise.all(clients)).map((text) => JSON.parse(text) as Outcome);
     },
   };
+}
+
+/**
+ * Seconds without an answer that a client may see at an event, and requests that may fail at it: a member that leaves may have led, and an election takes
+ * up to two times etcd's election timeout of one second; a client sends one request in a twentieth of a second and gives up after one.
+ */
+const GAP = 4;
+const FAILED = 8;
+
+/** Expects that clients on w-1 are served while something goes on. */
+export async function served(lab: TestLab, event: string, work: () => Promise<unknown>): Promise<void> {
+  const clients = await startClients(lab, 'w-1');
+  await work();
+  for (const [i, { requests, failed, gap }] of (await clients.end()).entries()) {
+    const reasons = [...new Set(failed.map(([, , why]) => why))];
+    const seen = `${event}, ${MODES[i]} connections: ${failed.length} of ${requests} requests failed, longest gap ${gap.toFixed(1)} s ${JSON.stringify(reasons)}`;
+    process.stderr.write(`${seen}\n`);
+    expect([seen, failed.length <= FAILED, gap <= GAP]).toEqual([seen, true, true]);
+  }
+}
+
+/** When the steps began and ended by which runs in this lab handed the leadership of etcd over, in seconds since 1970. */
+export async function handOvers(lab: TestLab): Promise<(readonly [from: number, to: number])[]> {
+  const io = { env: { ...process.env, ...lab.env } };
+  const runs = await runLogsOf(join(lab.directory, 'cluster.yaml'), { io, most: Infinity });
+  const isEnd = (entry: Entry): boolean => entry.code === 'step.done' && entry.step.id.endsWith('/etcd/leadership');
+  const ends = await Promise.all(runs.map((run) => entriesOf(join(logDirectory(io), run), isEnd)));
+  return ends
+    .flat()
+    .flatMap((end) => (end.code === 'step.done' ? [[(Date.parse(end.time) - end.ms) / 1000, Date.parse(end.time) / 1000] as const] : []));
 }

@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
-import { installClient, MODES, startClients } from '../helpers/api-client.ts';
+import { installClient, served } from '../helpers/api-client.ts';
 import { testLab, type TestLab } from '../helpers/lab.ts';
 
 const LATER = ['cp-2', 'cp-3', 'cp-4', 'cp-5'];
@@ -27,25 +27,6 @@ beforeAll(async () => {
 });
 afterAll(() => lab.down());
 
-/**
- * Seconds without an answer that a client may see at an event, and requests that may fail at it: a member that leaves may have led, and an election takes
- * up to two times etcd's election timeout of one second; a client sends one request in a twentieth of a second and gives up after one.
- */
-const GAP = 4;
-const FAILED = 8;
-
-/** What a client on a worker is served while something goes on. */
-async function served(event: string, work: () => Promise<unknown>): Promise<void> {
-  const clients = await startClients(lab, 'w-1');
-  await work();
-  for (const [i, { requests, failed, gap }] of (await clients.end()).entries()) {
-    const reasons = [...new Set(failed.map(([, , why]) => why))];
-    const seen = `${event}, ${MODES[i]} connections: ${failed.length} of ${requests} requests failed, longest gap ${gap.toFixed(1)} s ${JSON.stringify(reasons)}`;
-    process.stderr.write(`${seen}\n`);
-    expect([seen, failed.length <= FAILED, gap <= GAP]).toEqual([seen, true, true]);
-  }
-}
-
 /** Members that vote, as etcd itself lists them. */
 async function members(): Promise<string> {
   const listed = await lab.on('cp-1', `${LOCAL_ETCDCTL} member list`);
@@ -59,7 +40,7 @@ async function members(): Promise<string> {
 
 test.each([[['cp-2', 'cp-3']], [['cp-4', 'cp-5']]])('%s join, one after the other as members of etcd', async (names) => {
   for (const name of names)
-    await served(`${name} joins`, () => lab.ok('join', name, '--address', addresses[name]!, '--role', 'control-plane', '--yes'));
+    await served(lab, `${name} joins`, () => lab.ok('join', name, '--address', addresses[name]!, '--role', 'control-plane', '--yes'));
   expect(await members()).toBe(['cp-1', ...LATER.slice(0, LATER.indexOf(names.at(-1)!) + 1)].join(' '));
   await lab.ok('verify');
 });
@@ -81,7 +62,7 @@ test('is told the safe order when two are to leave at once', async () => {
 });
 
 test.each([...LATER].reverse())('%s leaves', async (name) => {
-  await served(`${name} leaves`, () => lab.ok('remove', name, '--yes'));
+  await served(lab, `${name} leaves`, () => lab.ok('remove', name, '--yes'));
   expect(await members()).toBe(['cp-1', ...LATER.slice(0, LATER.indexOf(name))].join(' '));
 });
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { keptImage } from '../../src/artifacts/catalogue.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
-import { installClient, MODES, startClients } from '../helpers/api-client.ts';
+import { installClient, served } from '../helpers/api-client.ts';
 import { killedAt, watched, whenDone } from '../helpers/apply.ts';
 import { testLab, type Finished, type TestLab } from '../helpers/lab.ts';
 import { refused } from '../helpers/refused.ts';
@@ -49,16 +49,9 @@ describe('a cluster of the minor before', () => {
     await lab.on('cp-3', "timeout 60 sh -c 'until kubectl get --raw /readyz; do sleep 0.5; done'");
   });
 
-  /** What clients missed while something was done. */
+  /** Clients are served while it is done, and no node stays cordoned. */
   async function withClients(what: string, work: () => Promise<void>): Promise<void> {
-    const clients = await startClients(lab, 'w-1');
-    await work();
-    for (const [i, { requests, failed, gap }] of (await clients.end()).entries()) {
-      process.stderr.write(
-        `${what}, ${MODES[i]} connections: ${failed.length} of ${requests} requests failed, longest gap ${gap.toFixed(1)} s\n`,
-      );
-      expect([failed.slice(0, 20), failed.length < requests / 50]).toEqual([failed.slice(0, 20), true]);
-    }
+    await served(lab, what, work);
     expect(await lab.kubectl("get nodes -o jsonpath='{.items[*].spec.unschedulable}'")).toBe('');
   }
 
