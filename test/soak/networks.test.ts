@@ -75,10 +75,10 @@ withKvm('so does wireguard, where KVM works', () => wholeLife('flannel: { backen
 
 test('a worker with ipvs is verified, survives a loss of power, changes to iptables and back, and is given back', async () => {
   const write = await hosts(['--vm', '1']);
-  // Nodes need not agree on it.
+  // Nodes need not agree on it; but join would give the worker the mode that runs.
   await lab.ok('apply', '--yes', '--limit', 'cp-1');
   await write('proxy: { mode: ipvs }');
-  await lab.ok('join', 'w-1', '--yes');
+  await lab.ok('apply', '--yes', '--limit', 'w-1');
   /** 10.96.0.1:443, the Service of the API. */
   const service = "grep -c '^TCP *0A600001:01BB' /proc/net/ip_vs || :";
   expect(await lab.on('w-1', service)).toBe('1');
