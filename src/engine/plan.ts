@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { sha256Of } from '../base/digest.ts';
 import { bug } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
@@ -142,7 +143,12 @@ function stepOf({ desired, phase, reason }: Due, needs: readonly StepId[]): Step
 /** sha256 of its JSON. */
 export const digestOf = (value: unknown): string => sha256Of(JSON.stringify(value));
 
-const digestOfSteps = once<readonly Step[], string>(digestOf);
+/** The same of a plan's steps, one after the other: their JSON has every script once for each host. */
+export const digestOfSteps = once((steps: readonly object[]): string => {
+  const hash = createHash('sha256').update('[');
+  steps.forEach((step, i) => hash.update(`${i === 0 ? '' : ','}${JSON.stringify(step)}`));
+  return hash.update(']').digest('hex');
+});
 
 /**
  * Digest of what a step wants, as a host remembers it. What is referred to changes through verbs of its own, and its bytes are not known before

@@ -1,5 +1,5 @@
 import type { OpenCluster } from './open/cluster.ts';
-import { planDocument, planScope, type PlanDocument, type PlanScope } from './plan-document.ts';
+import { planDocument, planScope, type PlanScope, type PlanToWrite } from './plan-document.ts';
 import { applying, proposalOf, type ChangingOptions, type PlanningOptions, type Wanted } from './planning.ts';
 import { carryOut, type Carried, type Proposal } from './run.ts';
 import { refuseForeignPlan, refuseOtherPlan, type SavedPlan } from './saved-plan.ts';
@@ -20,8 +20,11 @@ export async function apply(open: OpenCluster, options: ApplyOptions): Promise<C
   return carryOut(open, { ...pipeline, accept: (plan) => saved && refuseOtherPlan(saved, plan, scope) }, { pays: true });
 }
 
-/** What apply would do, or a verb with a playbook like its own, with the same as a document. */
-export async function plan(open: OpenCluster, options: Wanted): Promise<Omit<Proposal, 'context'> & { document: PlanDocument }> {
+/** A plan, with the same as a document. */
+export type Planned = Omit<Proposal, 'context'> & { document: PlanToWrite };
+
+/** What apply would do, or a verb with a playbook like its own. */
+export async function plan(open: OpenCluster, options: Wanted): Promise<Planned> {
   const { plan: made, diffs } = await proposalOf(open, options);
   return { plan: made, diffs, document: planDocument(made, { cluster: open.cluster.name, diffs, scope: scopeOf(open, options) }) };
 }

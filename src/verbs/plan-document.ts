@@ -230,16 +230,18 @@ export function planScope(cluster: Cluster, { limit, skipPhase }: PlanScope): Pl
   return { limit: limitTo(cluster, limit) ?? [], skipPhase: [...new Set(skipPhase)].sort() };
 }
 
+/** What is written as a PlanDocument. Its steps are the plan's own, not copies. */
+export type PlanToWrite = Omit<PlanDocument, 'steps'> & { steps: readonly (Step & { diff?: string })[] };
+
 /** The plan as a documented document. Texts of files are in it, secrets are not. */
-export function planDocument(plan: Plan, { cluster, diffs, scope }: { cluster: string; diffs: Diffs; scope: PlanScope }): PlanDocument {
-  const document = {
+export function planDocument(plan: Plan, { cluster, diffs, scope }: { cluster: string; diffs: Diffs; scope: PlanScope }): PlanToWrite {
+  return {
     apiVersion: PLAN_API_VERSION,
     kind: 'Plan',
     cluster,
     digest: plan.digest,
-    ...scope,
-    steps: plan.steps.map((one) => (diffs[one.id] === undefined ? one : { ...one, diff: diffs[one.id] })),
+    limit: [...scope.limit],
+    skipPhase: [...scope.skipPhase],
+    steps: plan.steps.map((one) => (diffs[one.id] === undefined ? one : { ...one, diff: diffs[one.id]! })),
   };
-  // What is undefined is missing in a document, also for YAML.
-  return JSON.parse(JSON.stringify(document)) as PlanDocument;
 }

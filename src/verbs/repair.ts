@@ -3,7 +3,7 @@ import { repair as playbook } from '../../playbooks/repair.ts';
 import type { Finish, Gathered } from '../engine/pipeline.ts';
 import type { Context } from '../phases/context/context.ts';
 import { keepingWhatIsThere } from '../phases/context/keeping.ts';
-import { plan } from './apply.ts';
+import { plan, type Planned } from './apply.ts';
 import { driftOf } from './drift.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying, type ChangingOptions, type PlanningOptions, type Wanted } from './planning.ts';
@@ -29,7 +29,7 @@ export const renew = (open: OpenCluster, { names, ...options }: ChangingOptions 
   mend(open, { ...options, ...renewing(names) });
 
 /** What renew would do. */
-export const planRenewal = (open: OpenCluster, { names, ...options }: PlanningOptions & Names): ReturnType<typeof plan> =>
+export const planRenewal = (open: OpenCluster, { names, ...options }: PlanningOptions & Names): Promise<Planned> =>
   plan(open, { ...options, ...renewing(names) });
 
 const renewing = (names: readonly string[]): Wanted => ({ ...leavingTheRest, playbook: renewPlaybook, renewing: names });

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import * as z from 'zod';
 import { SlipwayError, messageOf } from '../base/errors.ts';
-import { digestOf, type Plan } from '../engine/plan.ts';
+import { digestOf, digestOfSteps, type Plan } from '../engine/plan.ts';
 import type { Step } from '../engine/step.ts';
 import { PLAN_API_VERSION, type PlanScope } from './plan-document.ts';
 
@@ -13,8 +13,22 @@ export interface SavedPlan extends Partial<PlanScope> {
   steps: readonly SavedStep[];
 }
 
-/** What every version of Slipway has of a step; the rest is only compared. */
-type SavedStep = Pick<Step, 'id' | 'host' | 'summary' | 'reason'>;
+/** What every version of Slipway has of a step. */
+type Told = Pick<Step, 'id' | 'host' | 'summary' | 'reason'>;
+
+/** The rest is only compared, so `content` is a digest of it. */
+type SavedStep = Told & { content: string };
+
+/** What a step waits for follows from the others, and is left out. */
+const contentOf = (step: Told): string => digestOf({ ...step, needs: [] });
+
+const kept = (step: Told): SavedStep => ({
+  id: step.id,
+  host: step.host,
+  summary: step.summary,
+  reason: step.reason,
+  content: contentOf(step),
+});
 
 /** Fields that came later, and what a step may be, are none of its business. */
 const document = z.object({
@@ -33,10 +47,10 @@ export async function readSavedPlan(path: string): Promise<SavedPlan> {
     const parsed = document.safeParse(JSON.parse(await readFile(path, 'utf8')));
     if (!parsed.success) throw new Error(parsed.error.issues[0]!.message);
     const { apiVersion: _, kind: __, ...plan } = parsed.data;
-    const steps = plan.steps.map(({ diff: _diff, ...step }) => step as SavedStep);
+    const steps = plan.steps.map(({ diff: _diff, ...step }) => step as Told);
     // What a person has read in it is what they agreed to.
-    if (digestOf(steps) !== plan.digest) throw new Error('its steps are not those of its digest');
-    return { path, ...plan, steps };
+    if (digestOfSteps(steps) !== plan.digest) throw new Error('its steps are not those of its digest');
+    return { path, ...plan, steps: steps.map(kept) };
   } catch (cause) {
     throw new SlipwayError(`it is no saved plan: ${messageOf(cause)}`, {
       code: 'PLAN_UNREADABLE',
@@ -82,18 +96,18 @@ export function refuseOtherPlan(saved: SavedPlan, plan: Plan, scope: PlanScope):
 /** Of so many steps it is told how they differ. */
 const TOLD = 10;
 
-/** A line for each step that has come, gone or changed. What a step waits for follows from the others, and is not told. */
+/** A line for each step that has come, gone or changed. */
 function differences(then: readonly SavedStep[], now: readonly Step[]): string | undefined {
   const saved = new Map(then.map((step) => [step.id, step]));
   const planned = new Set(now.map(({ id }) => id));
-  const line = (how: string, { host, summary }: SavedStep, why: string): string => `${how.padEnd(8)} ${host}: ${summary} (${why})`;
+  const line = (how: string, { host, summary }: Told, why: string): string => `${how.padEnd(8)} ${host}: ${summary} (${why})`;
   const lines = [
     ...then.filter(({ id }) => !planned.has(id)).map((step) => line('gone:', step, `before: ${step.reason}`)),
     ...now.flatMap((step) => {
       const before = saved.get(step.id);
       if (before === undefined) return [line('new:', step, step.reason)];
       if (before.reason !== step.reason) return [line('changed:', step, `${step.reason}, before: ${before.reason}`)];
-      return digestOf({ ...before, needs: [] }) === digestOf({ ...step, needs: [] }) ? [] : [line('changed:', step, 'other content')];
+      return before.content === contentOf(step) ? [] : [line('changed:', step, 'other content')];
     }),
   ];
   return [...lines.slice(0, TOLD), ...(lines.length > TOLD ? [`and ${lines.length - TOLD} more`] : [])].join('\n') || undefined;

@@ -1,6 +1,6 @@
 import { rollback, upgrade as playbook } from '../../playbooks/upgrade.ts';
 import type { Context } from '../phases/context/context.ts';
-import { plan } from './apply.ts';
+import { plan, type Planned } from './apply.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying, type ChangingOptions, type PlanningOptions, type Wanted } from './planning.ts';
 import { carryOut, noting, type Carried, type Edit } from './run.ts';
@@ -20,9 +20,7 @@ export async function upgrade(open: OpenCluster, { edit, upgrading, ...options }
 }
 
 /** What that would do, looked at as well as the upgrade itself looks. */
-export const planUpgrade = (
-  open: OpenCluster,
-  { upgrading, ...options }: PlanningOptions & { upgrading: Upgrading },
-): ReturnType<typeof plan> => plan(open, { ...options, ...towards(upgrading) });
+export const planUpgrade = (open: OpenCluster, { upgrading, ...options }: PlanningOptions & { upgrading: Upgrading }): Promise<Planned> =>
+  plan(open, { ...options, ...towards(upgrading) });
 
 const towards = (upgrading: Upgrading): Wanted => ({ playbook: upgrading.back ? rollback : playbook, upgrading });

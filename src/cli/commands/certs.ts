@@ -14,9 +14,9 @@ import { ending } from '../result/ending.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { formatted } from '../result/formatted.ts';
 import { nextCommand } from '../result/next-command.ts';
-import { planText } from '../result/plan-text.ts';
+import { printPlan } from '../result/plan-output.ts';
 import { withSession } from '../run/session.ts';
-import { painter, table } from '../style.ts';
+import { table } from '../style.ts';
 import { columnsOf, continued } from '../writer.ts';
 import type { Handler } from './command.ts';
 import { globalOptions, wholeNumber } from './options.ts';
@@ -57,16 +57,9 @@ export const renew: Handler = async ({ args: names, options: given }, io) => {
   const options = globalOptions(given);
   return withSession('certs renew', { options, io }, async (session) => {
     if (given['plan'] === true) {
-      const { plan, diffs, document: data } = await planRenewal(session, { ...options, names });
+      const planned = await planRenewal(session, { ...options, names });
       await session.settleDisplay();
-      const text = (): string =>
-        planText(plan, {
-          paint: painter(io.color.stdout),
-          details: options.verbose,
-          diffs,
-          next: nextCommand(['certs', 'renew', ...names], options),
-        });
-      io.stdout.write(formatted(options.output, { text, data, exact: true }));
+      await printPlan(planned, { io, options, next: nextCommand(['certs', 'renew', ...names], options) });
       return exitCodes.ok;
     }
     const { finish, pending } = await renewCertificates(session, { ...options, names, confirm: confirmPlan(session, { options, io }) });

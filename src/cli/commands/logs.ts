@@ -3,7 +3,7 @@ import { SlipwayError } from '../../base/errors.ts';
 import { plainRenderer } from '../render/plain.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import type { Document } from '../result/documents.ts';
-import { asDocument, formatted } from '../result/formatted.ts';
+import { formatted, printLong } from '../result/formatted.ts';
 import {
   eachEntry,
   entriesOf,
@@ -58,11 +58,10 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
   }
   const path = join(directory, file);
   if (report !== undefined) await writeReport(report, path);
-  if (output !== 'text')
-    io.stdout.write(
-      asDocument(output, { apiVersion: 'slipway.dev/v1', kind: 'RunLog', file: path, entries: await entriesOf(path) } satisfies Document),
-    );
-  else {
+  if (output !== 'text') {
+    const head = { apiVersion: 'slipway.dev/v1', kind: 'RunLog', file: path } satisfies Omit<RunLog, 'entries'>;
+    await printLong(io.stdout, output, { head, field: 'entries', items: eachEntry(path) });
+  } else {
     const { handle } = plainRenderer(io.stdout, { verbose: options['verbose'] === true });
     for await (const entry of eachEntry(path)) {
       if (entry.code === 'error') io.stdout.write(errorLines(entry));
@@ -90,6 +89,7 @@ async function refuseReport(file: string): Promise<void> {
   await refuseUnwritable(file, '--report');
 }
 
+type RunLog = Extract<Document, { kind: 'RunLog' }>;
 type Run = Extract<Document, { kind: 'RunList' }>['runs'][number];
 
 function runOf(file: string, entries: readonly Entry[]): Run {

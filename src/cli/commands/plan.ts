@@ -1,12 +1,8 @@
-import { writeFile } from 'node:fs/promises';
 import { plan as planFor } from '../../verbs/apply.ts';
 import { exitCodes } from '../result/exit-code.ts';
-import { formatted } from '../result/formatted.ts';
 import { nextCommand } from '../result/next-command.ts';
-import { planText } from '../result/plan-text.ts';
+import { printPlan, savePlan } from '../result/plan-output.ts';
 import { withSession } from '../run/session.ts';
-import { painter } from '../style.ts';
-import { escaped } from '../writer.ts';
 import type { Handler } from './command.ts';
 import { globalOptions, refuseUnwritable } from './options.ts';
 
@@ -15,17 +11,10 @@ export const plan: Handler = async ({ options: given }, io) => {
   const out = given['out'] as string | undefined;
   if (out !== undefined) await refuseUnwritable(out, '--out');
   return withSession('plan', { options, io }, async (session) => {
-    const { plan: made, diffs, document: data } = await planFor(session, options);
-    if (out !== undefined) await writeFile(out, escaped(`${JSON.stringify(data, null, 2)}\n`));
+    const planned = await planFor(session, options);
+    if (out !== undefined) await savePlan(out, planned);
     await session.settleDisplay();
-    const next = nextCommand(out === undefined ? ['apply'] : ['apply', out], options);
-    io.stdout.write(
-      formatted(options.output, {
-        text: () => planText(made, { paint: painter(io.color.stdout), details: options.verbose, diffs, next }),
-        data,
-        exact: true,
-      }),
-    );
-    return given['detailedExitcode'] === true && made.steps.length > 0 ? exitCodes.pending : exitCodes.ok;
+    await printPlan(planned, { io, options, next: nextCommand(out === undefined ? ['apply'] : ['apply', out], options) });
+    return given['detailedExitcode'] === true && planned.plan.steps.length > 0 ? exitCodes.pending : exitCodes.ok;
   });
 };

@@ -9,12 +9,10 @@ import { planUpgrade, upgrade as upgradeCluster } from '../../verbs/upgrade.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
 import { ending, inPart } from '../result/ending.ts';
 import { exitCodes } from '../result/exit-code.ts';
-import { formatted } from '../result/formatted.ts';
 import { nextCommand } from '../result/next-command.ts';
-import { planText } from '../result/plan-text.ts';
+import { printPlan } from '../result/plan-output.ts';
 import { lastUpgrade } from '../run/last-upgrade.ts';
 import { withSession, type SessionOptions } from '../run/session.ts';
-import { painter } from '../style.ts';
 import type { Handler } from './command.ts';
 import { globalOptions, wholeNumber } from './options.ts';
 
@@ -45,19 +43,9 @@ export const upgrade: Handler = async ({ options: given }, io) => {
   const looking = given['plan'] === true ? 'only' : undefined;
   return withSession('upgrade', { options, io, loaded, looking }, async (session) => {
     if (looking) {
-      const { plan, diffs, document: data } = await planUpgrade(session, { ...options, upgrading });
+      const planned = await planUpgrade(session, { ...options, upgrading });
       await session.settleDisplay();
-      const shown = (): string =>
-        [
-          ...(note === undefined ? [] : [note, '']),
-          planText(plan, {
-            paint: painter(io.color.stdout),
-            details: options.verbose,
-            diffs,
-            next: nextCommand(['upgrade', ...(back ? ['--rollback'] : ['--to', to])], options),
-          }),
-        ].join('\n');
-      io.stdout.write(formatted(options.output, { text: shown, data, exact: true }));
+      await printPlan(planned, { io, options, note, next: nextCommand(['upgrade', ...(back ? ['--rollback'] : ['--to', to])], options) });
       return exitCodes.ok;
     }
     const finish = await upgradeCluster(session, { ...options, edit, upgrading, confirm: confirmPlan(session, { options, io, note }) });

@@ -74,8 +74,8 @@ function entryIn(line: string): Entry | undefined {
   }
 }
 
-/** Those that are `wanted`; default: all. */
-export async function entriesOf(path: string, wanted: (entry: Entry) => boolean = () => true): Promise<Entry[]> {
+/** Those that are `wanted`. */
+export async function entriesOf(path: string, wanted: (entry: Entry) => boolean): Promise<Entry[]> {
   const entries: Entry[] = [];
   for await (const entry of eachEntry(path)) if (wanted(entry)) entries.push(entry);
   return entries;

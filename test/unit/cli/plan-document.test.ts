@@ -16,7 +16,8 @@ const committed = readFileSync(join(packageRoot(), 'schema/v1/plan.json'), 'utf8
 function document(diffs: Readonly<Record<string, string>> = {}): PlanDocument {
   const context = contextOf();
   const facts = { ...context.facts, 'w-1': kernelFeatures({ unloaded: ['overlay'] })(context.facts['w-1']!) };
-  return planDocument(makePlan(apply, { ...context, facts }, {}), { cluster: 'prod', diffs, scope: { limit: [], skipPhase: [] } });
+  const plan = makePlan(apply, { ...context, facts }, {});
+  return JSON.parse(JSON.stringify(planDocument(plan, { cluster: 'prod', diffs, scope: { limit: [], skipPhase: [] } }))) as PlanDocument;
 }
 
 describe('the document of a plan', () => {

@@ -4,7 +4,7 @@ import { describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
 import { SlipwayError, SlipwayErrors } from '../../../src/base/errors.ts';
 import { hide, hideEnvironment } from '../../../src/base/secrets.ts';
-import { asDocument, handedOn, jsonLine } from '../../../src/cli/result/formatted.ts';
+import { asDocument, handedOn, jsonLine, partsOf } from '../../../src/cli/result/formatted.ts';
 import { plainRenderer } from '../../../src/cli/render/plain.ts';
 import { steadyRenderer } from '../../../src/cli/render/steady.ts';
 import { terminalRenderer } from '../../../src/cli/render/terminal.ts';
@@ -86,7 +86,6 @@ describe('a document', () => {
   test('has no secrets, unless they are what was asked for', () => {
     const secret = { said: 'password: hunter2' };
     expect(JSON.parse(shown(asDocument('json', secret)))).toEqual({ said: 'password: ***' });
-    expect(JSON.parse(shown(asDocument('json', secret, { exact: true })))).toEqual(secret);
     expect(shown(document('client-key-data: abc\n'))).toBe('client-key-data: abc\n');
   });
 
@@ -162,5 +161,38 @@ describe('what a host says', () => {
     out.write(`\n${errorText(new SlipwayErrors(hostile, details, errors), painter(color))}`);
     out.write(`\n${errorText(new Error(hostile), painter(color))}`);
     expectHarmless(text());
+  });
+});
+
+describe.each(['json', 'yaml'] as const)('a long document in %s', (form) => {
+  const head = { kind: 'Long', hosts: ['a', 'b'], none: [] };
+  const partsWith = async (items: readonly unknown[], exact = false): Promise<string[]> => {
+    const parts: string[] = [];
+    for await (const part of partsOf(form, { head, field: 'items', items, exact })) parts.push(shown(document(part)));
+    return parts;
+  };
+  const shared = { mode: '0644' };
+  const texts = ['one\ntwo\n', 'ends with empty lines\n\n\n', '  indented\nnot', 'word '.repeat(40), '', hostile, 'password: hunter2'];
+
+  test.each<[string, unknown[]]>([
+    ['no item', []],
+    ['one', [{ id: 1 }]],
+    ['what is undefined, empty, or there twice', [{ a: shared, b: shared, c: undefined }, {}, [], shared]],
+    ['texts of every form', texts.map((text) => ({ action: { text } }))],
+    ['empty lines at its end', [{ text: 'kept\n\n\n' }]],
+  ])('is the same text as a whole one: %s', async (_, items) => {
+    expect((await partsWith(items)).join('')).toBe(shown(asDocument(form, { ...head, items })));
+  });
+
+  test('comes in parts that do not grow with it', async () => {
+    const items = Array.from({ length: 500 }, (_, i) => ({ i, script: 'echo\n'.repeat(200) }));
+    const parts = await partsWith(items);
+    expect(Math.max(...parts.map(({ length }) => length))).toBeLessThan(70_000);
+    expect(parse(parts.join(''))).toEqual({ ...head, items });
+  });
+
+  test('keeps what looks like a secret where it has a digest', async () => {
+    const items = [{ said: 'password: hunter2' }];
+    expect(parse((await partsWith(items, true)).join(''))).toEqual({ ...head, items });
   });
 });
