@@ -177,15 +177,19 @@ async function world(size) {
 
 const last = (names) => names.slice(-1);
 const aTenth = (names) => names.slice(-Math.ceil(names.length / 10));
-const joining = { args: (hosts) => ['join', ...hosts, '--yes'], change: (states, host) => delete states[host] };
+const all = (names) => names;
+const forget = (states, host) => delete states[host];
+const joining = { args: (hosts) => ['join', ...hosts, '--yes'], change: forget };
 const leaving = { args: (hosts) => ['remove', ...hosts, '--yes'] };
 
 /**
  * What is run, in this order. `whom` picks the hosts that it is about, `change` is what becomes of each before, `spec` is a line more in the cluster file, and
- * `reached` the version that nodes have afterwards.
+ * `reached` the version that nodes have afterwards. `saved` takes the file that `plan` has left.
  */
 const runs = {
   install: { title: 'an installation', args: () => ['apply', '--yes'] },
+  plan: { title: 'its plan, saved and as YAML', args: () => ['plan', '--out', 'plan.json', '-o', 'yaml'], whom: all, change: forget },
+  saved: { title: 'that plan, applied', args: () => ['apply', 'plan.json', '--yes'], whom: all, change: forget },
   again: { title: 'an apply after it', args: () => ['apply', '--yes'] },
   verify: { title: 'verify', args: () => ['verify'] },
   status: { title: 'status', args: () => ['status'] },
@@ -204,6 +208,7 @@ const runs = {
   upgrade: { title: 'an upgrade', args: () => ['upgrade', '--to', NEWEST, '--skip-check', 'members', '--yes'], reached: NEWEST },
   renew: { title: 'new certificates', args: () => ['certs', 'renew', '--yes'] },
   rotate: { title: 'new authorities', args: () => ['certs', 'rotate-ca', '--yes'] },
+  reset: { title: 'a reset', args: () => ['reset', '--confirm', 'scale'] },
 };
 
 const rows = [];

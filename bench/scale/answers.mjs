@@ -64,7 +64,7 @@ function stateText(host, { state, hosts, version }) {
   const units = Object.entries(state.units);
   const lines = (section, entries) => [`@${section}`, ...entries];
   const daemons = units.map(([name]) => name.replace('.service', '')).filter((name) => name.startsWith('kube'));
-  const probes = { ...state.probes, running: daemons.map((name) => `runs ${name} ${version}`).join('\n') };
+  const probes = { ...state.probes, ours: 'path /opt/slipway', running: daemons.map((name) => `runs ${name} ${version}`).join('\n') };
   if (host.isControlPlane) {
     probes.nodes = [probes.nodes ?? '', nodesText(hosts, version)].join('\n');
     probes.members = [

@@ -109,6 +109,8 @@ function answer(script, host, world) {
   if (script.includes('=====state====='))
     return gathered(host, { ...world, state, hosts: world.hosts.filter(({ name }) => world.states?.[name]) });
   const token = /^TOKEN=(\w+)$/m.exec(script)?.[1];
+  // The last thing that a host which is given back is told.
+  if (token && script.includes('rm -f "$VAR/owned"')) delete world.states[host.name];
   if (token) return [...script.matchAll(/^s_begin (\d+) /gm)].map(([, i]) => `@${token} started ${i}\n@${token} done ${i}\n`).join('');
   const probes = [...script.matchAll(/^printf '\\n@probe %s\\n' (\S+); cat /gm)].map(([, id]) => id);
   if (probes.length > 0) {
