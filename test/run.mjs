@@ -5,6 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { machineHere, suitesAtATime } from './pace.mjs';
 import { build, installDependencies, installPackages, requireNode, root, step, useGoModules } from './setup.mjs';
 import { areFollowed, labSuitesFor } from './suites.mjs';
 import { countsOf, failuresOf, onHosts, readArguments, suitesOf, table, verdict } from './totals.mjs';
@@ -14,15 +15,17 @@ const { levels, changed, jestArguments } = readArguments(process.argv.slice(2));
 /** What a failed test has left running must not keep the run from its end, and one that hangs must leave time for the others. */
 const atMost = (minutes) => ['--forceExit', `--testTimeout=${minutes * 60_000}`];
 /**
- * Jest keeps one processor free, which is half of two. Integration tests look at the ports of this machine, and would see each other's. A suite on hosts
- * leaves a third of two processors unused while it waits for leases and time limits, which a second one takes; soak has virtual machines, which leave nothing.
+ * Jest keeps one processor free, which is half of two. Integration tests look at the ports of this machine, and would see each other's, but for those that
+ * the sequencer has in a shard of their own. Soak has virtual machines, which leave nothing of the processors.
  */
 const paces = {
   unit: ['--maxWorkers=100%'],
   integration: ['--runInBand'],
-  lab: ['--maxWorkers=2', ...atMost(20)],
+  lab: [`--maxWorkers=${suitesAtATime(machineHere())}`, ...atMost(20)],
   soak: ['--runInBand', ...atMost(60)],
 };
+/** Runs of Jest that a level has side by side, where it has more than one. */
+const shards = { integration: ['--shard=1/2', '--shard=2/2'] };
 
 const modestly = ['nice', '-n', '19'];
 /** With nothing but the time that even modest ones leave: chrt(1). */
@@ -40,9 +43,9 @@ try {
   // Integration tests mostly wait: unit tests, and what hosts are to have, take the time that they leave.
   const [here, there] = [levels.filter((level) => !onHosts.includes(level)), levels.filter((level) => onHosts.includes(level))];
   const ready = there.length === 0 ? undefined : prepareHosts();
-  counts.push(...(await Promise.all(here.map((level) => runLevel(level, concerned(level))))));
+  counts.push(...(await Promise.all(here.flatMap((level) => shards[level]?.map((shard) => runLevel(level, shard)) ?? runLevel(level)))));
   await ready;
-  for (const level of there) counts.push(await runLevel(level, concerned(level)));
+  for (const level of there) counts.push(await runLevel(level));
 } catch (error) {
   console.error(`Set-up failed: ${error.message}`);
   for (let cause = error.cause; cause !== undefined; cause = cause.cause) console.error(`  because: ${cause.message}`);
@@ -104,7 +107,7 @@ function concerned(level) {
   return suites.length === 0 ? ['--testPathPatterns', '^$'] : suites.map((name) => join(root, `test/${level}/${name}.test.ts`));
 }
 
-async function runLevel(level, only) {
+async function runLevel(level, ...shard) {
   const directory = mkdtempSync(join(tmpdir(), 'slipway-test-'));
   const file = join(directory, 'report.json');
   const made = join(directory, 'made');
@@ -122,13 +125,14 @@ async function runLevel(level, only) {
     '--passWithNoTests',
     ...sequencer,
     ...pace,
-    ...only,
+    ...shard,
+    ...concerned(level),
     ...jestArguments,
   ];
   const flags = ['--experimental-vm-modules', '--disable-warning=ExperimentalWarning'];
   try {
     const jest = join(root, 'node_modules/jest/bin/jest.js');
-    const exitCode = await step(`${level} tests`, () =>
+    const exitCode = await step(`${level} tests (${[...pace.slice(0, 1), ...shard].join(' ')})`, () =>
       node([...flags, jest, ...options], { way: level === 'unit' ? modestly : [], env: { SLIPWAY_TEST_MADE: made } }),
     );
     if (exitCode === undefined)

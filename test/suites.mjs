@@ -1,5 +1,5 @@
-// What `npm test` runs on hosts: nothing of it is drawn by chance. Two suites run at a time, and are begun in this order. Those that start from the same
-// installed state stand apart, since one would wait for the other; the last one has three control planes, which leave nothing for a second suite.
+// What `npm test` runs on hosts: nothing of it is drawn by chance. Suites run side by side, and are begun in this order. Those that start from the same
+// installed state stand apart, since one would wait for the other; the last one has three control planes, which leave slow processors nothing for a second suite.
 export const labSuites = [
   'identity',
   'virtual-machine',
@@ -26,6 +26,10 @@ export const labSuites = [
   'flags',
   'join-remove',
 ];
+
+/** Where more than two run at a time, the last one would leave most of the processors unused until its end: it is begun before `addons` then. */
+export const labOrder = (atATime) =>
+  atATime <= 2 ? labSuites : labSuites.slice(0, -1).toSpliced(labSuites.indexOf('addons'), 0, labSuites.at(-1));
 
 /** Changes here show in no cluster. */
 const elsewhere = [/\.md$/, /^(docs|bench|schema)\//, /^test\/(unit|integration|soak|lint)\//, /^test\/(check|demo|generate)\.mjs$/];

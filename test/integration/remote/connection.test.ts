@@ -305,9 +305,9 @@ describe('a script that takes too long', () => {
 
   test('does not wait for a background process that keeps its output open', async () => {
     const runner = keep(await connect(sshd.target()));
-    const result = await runner.run('sleep 20 & echo done');
+    const result = await runner.run('sleep 20.71 & echo done');
     expect(result).toMatchObject({ code: 0, stdout: 'done\n' });
-    await runner.run('pkill -x -f "sleep 20"');
+    await runner.run('pkill -x -f "sleep 20.71"');
   });
 });
 

@@ -43,7 +43,7 @@ function person(password: string | undefined): Prompts & { questions: Question[]
   };
 }
 
-const password = 'correct horse $HOME "quoted"';
+const password = 'staple of sudo $HOME "quoted"';
 const wanted = { kind: 'sudo-password', host: 'host-1' };
 
 describe('the sudo of this machine', () => {
@@ -191,8 +191,8 @@ describe('the sudo of this machine', () => {
     const runner = await login(host.target('paying'), { prompts: person(password), log: (entry) => entries.push(entry) });
     const { stdout } = await runner.run(`ps -eww -o args; cat /proc/[0-9]*/environ | tr '\\0' '\\n'`);
     expect(stdout).toContain('sudo -k --stdin');
-    expect(stdout).not.toContain('correct horse');
-    expect(JSON.stringify(entries)).not.toContain('correct horse');
+    expect(stdout).not.toContain('staple of sudo');
+    expect(JSON.stringify(entries)).not.toContain('staple of sudo');
   });
 });
 

@@ -101,8 +101,9 @@ test('what failed is told again at the end, with how its message begins', () => 
   expect(failuresOf(undefined)).toEqual([]);
 });
 
-const { areFollowed, labSuites, labSuitesFor } = (await import(join(packageRoot(), 'test/suites.mjs'))) as {
+const { areFollowed, labOrder, labSuites, labSuitesFor } = (await import(join(packageRoot(), 'test/suites.mjs'))) as {
   areFollowed: (files: string[]) => boolean;
+  labOrder: (atATime: number) => string[];
   labSuites: string[];
   labSuitesFor: (files: string[]) => string[];
 };
@@ -123,4 +124,21 @@ test('imports decide which other tests run only where nothing but tests have cha
 test('the list of suites on hosts has all of them', async () => {
   const files = (await readdir(join(packageRoot(), 'test/lab'))).flatMap((name) => /^(.+)\.test\.ts$/.exec(name)?.[1] ?? []);
   expect([...labSuites].sort()).toEqual(files.sort());
+});
+
+test('the suite with three control planes is the last only of two at a time, and none is lost by that', () => {
+  expect(labOrder(2)).toEqual(labSuites);
+  expect(labOrder(3).at(-1)).not.toBe('join-remove');
+  expect(labOrder(3).toSorted()).toEqual(labSuites.toSorted());
+});
+
+test('three suites run at a time where processors and memory are enough for it, and never more', async () => {
+  const { suitesAtATime } = (await import(join(packageRoot(), 'test/pace.mjs'))) as {
+    suitesAtATime: (machine: { speed: number; memory: number }) => number;
+  };
+  const GiB = 2 ** 30;
+  expect(suitesAtATime({ speed: 2 * 420, memory: 24 * GiB })).toBe(2);
+  expect(suitesAtATime({ speed: 2 * 1200, memory: 8 * GiB })).toBe(2);
+  expect(suitesAtATime({ speed: 2 * 1200, memory: 24 * GiB })).toBe(3);
+  expect(suitesAtATime({ speed: 64 * 1200, memory: 512 * GiB })).toBe(3);
 });
