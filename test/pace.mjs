@@ -3,8 +3,8 @@ import { hash } from 'node:crypto';
 import { availableParallelism, totalmem } from 'node:os';
 
 /**
- * MB/s of SHA-512, for all cores together. The slowest machines that two suites pass on have 2 × 420; each of three is to have no less than one of those two,
- * with a good margin, because a hash tells only roughly how fast clusters are.
+ * MB/s of SHA-512, for all cores together. Two suites pass on a Xeon with about 420 for each (docs/performance.md). Each of three is to have well more than that,
+ * because a hash tells only roughly how fast clusters are.
  */
 const SPEED_FOR_THREE = 2000;
 const MEMORY_FOR_THREE = 15 * 2 ** 30;

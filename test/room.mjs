@@ -3,8 +3,8 @@ import { statfs } from 'node:fs/promises';
 
 const GiB = 2 ** 30;
 
-/** Bytes that suites take at most: the snapshots that they start from, and the largest lab. */
-const TAKEN = 12 * GiB;
+/** Bytes that suites take at most: the snapshots that they start from, and three labs. 12.1 GiB were seen. */
+const TAKEN = 14 * GiB;
 
 /**
  * Removes snapshots that tests have made, the oldest first, until there is room for a run: each is made again by whoever needs it. Those of the user stay, and

@@ -30,17 +30,17 @@ async function removedWith(gibibytes: number, inUse?: string): Promise<string[]>
 }
 
 test.each([
-  [12, []],
-  [10, [older]],
-  [8, [older, newer]],
+  [14, []],
+  [12, [older]],
+  [10, [older, newer]],
 ])('with %d GiB to spare, no more snapshots go than must, the oldest first', async (gibibytes, removed) => {
   expect(await removedWith(gibibytes)).toEqual(removed);
 });
 
 test('one that a lab stands on is passed over', async () => {
-  expect(await removedWith(10, older)).toEqual([newer]);
+  expect(await removedWith(12, older)).toEqual([newer]);
 });
 
 test('a run is refused before a snapshot of the user would go', async () => {
-  await expect(removedWith(7)).rejects.toThrow('lacks 1 GiB');
+  await expect(removedWith(9)).rejects.toThrow('lacks 1 GiB');
 });
