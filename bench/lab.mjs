@@ -37,8 +37,10 @@ export async function benchLab(name, flags = []) {
       const { stdout } = await quiet`ssh -F none ${files} -l root ${address} ${command}`;
       return stdout;
     },
+    /** Takes the lab away, and a snapshot of its name. Nothing can be run afterwards: its directory is gone. */
     async end() {
       await quiet`${slipway} lab down --name ${name}`.nothrow();
+      await quiet`${slipway} lab snapshots --remove ${name}`.nothrow();
       rmSync(work, { recursive: true, force: true });
     },
   };

@@ -38,5 +38,4 @@ try {
   console.log(`median of ${ROUNDS}: ${of('up')} s and ${of('ready')} s`);
 } finally {
   await lab.end();
-  await quiet`${slipway} lab snapshots --remove ${name}`.nothrow();
 }

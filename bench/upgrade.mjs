@@ -91,5 +91,4 @@ try {
   keep('upgrade', { ...described, rows });
 } finally {
   await lab.end();
-  await quiet`${slipway} lab snapshots --remove ${name}`.nothrow();
 }
