@@ -19,13 +19,16 @@ const atMost = (minutes) => ['--forceExit', `--testTimeout=${minutes * 60_000}`]
  * the sequencer has in a shard of their own. Soak has virtual machines, which leave nothing of the processors.
  */
 const paces = {
-  unit: ['--maxWorkers=100%'],
-  integration: ['--runInBand'],
-  lab: [`--maxWorkers=${suitesAtATime(machineHere())}`, ...atMost(20)],
-  soak: ['--runInBand', ...atMost(60)],
+  unit: () => ['--maxWorkers=100%'],
+  integration: () => ['--runInBand'],
+  lab: () => [`--maxWorkers=${suitesAtATime(machineHere())}`, ...atMost(20)],
+  soak: () => ['--runInBand', ...atMost(60)],
 };
+const nameOf = (option) => option.split('=')[0];
+/** Of an option that is given twice, Jest does not take the last. */
+const isOpen = (option) => !jestArguments.map(nameOf).includes(nameOf(option));
 /** Runs of Jest that a level has side by side, where it has more than one. */
-const shards = { integration: ['--shard=1/2', '--shard=2/2'] };
+const shards = isOpen('--shard') ? { integration: ['--shard=1/2', '--shard=2/2'] } : {};
 
 const modestly = ['nice', '-n', '19'];
 /** With nothing but the time that even modest ones leave: chrt(1). */
@@ -112,9 +115,7 @@ async function runLevel(level, ...shard) {
   const file = join(directory, 'report.json');
   const made = join(directory, 'made');
   writeFileSync(made, '');
-  // Of an option that is given twice, Jest does not take the last.
-  const nameOf = (word) => word.split('=')[0];
-  const pace = paces[level].filter((option) => !jestArguments.map(nameOf).includes(nameOf(option)));
+  const pace = paces[level]().filter(isOpen);
   const sequencer = ['--testSequencer', join(root, 'test/sequencer.mjs')];
   const options = [
     '--json',

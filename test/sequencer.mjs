@@ -19,8 +19,9 @@ export default class ListSequencer extends TestSequencer {
     return [...tests].sort((a, b) => (key(a) < key(b) ? -1 : 1));
   }
 
-  /** The second of two has the tests of SSH, which wait for time limits and know nothing of this machine's ports; the first has all others. */
-  shard(tests, { shardIndex }) {
-    return tests.filter(({ path }) => path.includes('/test/integration/remote/') === (shardIndex === 2));
+  /** Of two shards of the integration tests the second has those of SSH, which wait for time limits and know nothing of this machine's ports. */
+  shard(tests, options) {
+    if (options.shardCount !== 2 || !tests.every(({ path }) => path.includes('/test/integration/'))) return super.shard(tests, options);
+    return tests.filter(({ path }) => path.includes('/test/integration/remote/') === (options.shardIndex === 2));
   }
 }
