@@ -8,7 +8,7 @@ export const root = join(import.meta.dirname, '..');
 /** What each level needs of the machine. */
 const packages = {
   check: ['shellcheck'],
-  unit: ['openssl', 'zstd', 'openssh-client', 'busybox', 'shellcheck', 'rust-coreutils'],
+  unit: ['acl', 'openssl', 'zstd', 'openssh-client', 'busybox', 'shellcheck', 'rust-coreutils'],
   integration: [
     'busybox',
     'curl',

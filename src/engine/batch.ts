@@ -101,7 +101,7 @@ export async function stepsBatch(steps: readonly Step[], options: BatchOptions):
     prelude(options, changing || steps.some((step) => step.action.kind === 'package')),
     ...(changing ? [scriptOf('engine/change', { KEPT, RECORD, NEVER })] : []),
     ...functionsFor(steps.map(({ action }) => action)),
-    ...(input.length === 0 ? [] : [scriptOf('engine/input', { RUN, BYTES: input.length })]),
+    ...(stdin.length === 0 ? [] : [scriptOf('engine/input', { RUN, BYTES: input.length })]),
     text,
   ];
   return { script: script.join(''), stdin: input };

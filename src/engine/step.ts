@@ -130,6 +130,8 @@ export interface WaitAction {
   units?: readonly string[];
   /** A unit that ended so often meanwhile will not come up: the wait is over. Default: never. */
   restarts?: number;
+  /** The condition does not hold while one of `units` is starting: the next look comes when that start has ended. */
+  followsStarts?: true;
 }
 
 /** Work on the operator's machine, carried out by the handler of that name. */

@@ -35,6 +35,7 @@ export const ready: Phase<Context> = {
             timeoutSeconds: context.cluster.rollout.timeoutSeconds,
             units,
             restarts: RESTARTS,
+            followsStarts: true,
           },
           needs: [...started.map(({ component }) => unitStep(host, component)), ...brought.map(({ id }) => id)],
           // Without an API server nothing here gets ready; when it cannot be started any more, nobody waits for it.

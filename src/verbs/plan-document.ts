@@ -134,6 +134,10 @@ const actions = {
       timeoutSeconds: z.number().describe('How long it may take.'),
       units: z.array(z.string()).exactOptional().describe('Units whose logs explain a failure.'),
       restarts: z.number().exactOptional().describe('The wait fails early when these units were restarted more often than this meanwhile.'),
+      followsStarts: z
+        .literal(true)
+        .exactOptional()
+        .describe('While one of these units is starting, the next look comes when that start has ended.'),
     })
     .describe('A condition is waited for on the host.'),
   local: z

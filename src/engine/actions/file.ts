@@ -52,7 +52,8 @@ export const file: Kind<FileAction> = {
   claims: ({ path }) => (isUnitFile(path) ? [] : [path]),
   shell({ path, mode, owner, content }, [bytes]) {
     const temporary = temporaryOf(path);
-    const chmod = mode === '0600' ? '' : sh`chmod ${mode} ${temporary}; `;
+    // Also for 0600: in a directory with a default ACL the umask does not count (acl(5)).
+    const chmod = sh`chmod ${mode} ${temporary}; `;
     const chown = owner === 'root:root' ? '' : sh`chown ${owner} ${temporary}; `;
     return (
       (isUnitFile(path) ? sh`note units ${basename(path)}; ` : '') +
@@ -60,13 +61,13 @@ export const file: Kind<FileAction> = {
       sh`own ${path}; { [ ! -e ${temporary} ] && [ ! -L ${temporary} ]; } || rm -f ${temporary}; umask 077; : >${temporary}; umask 022; ` +
       chown +
       chmod +
-      (bytes === undefined ? copied(path, { temporary, content }) : sh`head -c ${bytes.length} >${temporary}`) +
-      sh`; sync ${temporary}; vacate ${path} && mv -fT ${temporary} ${path} || { rm -f ${temporary}; exit 1; }`
+      (bytes === undefined ? copied(path, { temporary, content }) : sh`s_write ${bytes.length} ${temporary}`) +
+      sh`; vacate ${path} && mv -fT ${temporary} ${path} || { rm -f ${temporary}; exit 1; }`
     );
   },
 };
 
 function copied(path: string, { temporary, content }: { temporary: string; content: Content }): string {
   if (!('ref' in content) || content.sha256 === undefined) throw bug(`nobody has the bytes of ${path}`);
-  return sh`[ -f ${path} ] && [ ! -L ${path} ] && cat ${path} >${temporary} && echo ${`${content.sha256}  ${temporary}`} | sha256sum -c --status || { rm -f ${temporary}; echo ${`${path} has changed meanwhile: run the same command again`}; exit 1; }`;
+  return sh`[ -f ${path} ] && [ ! -L ${path} ] && cat ${path} >${temporary} && echo ${`${content.sha256}  ${temporary}`} | sha256sum -c --status || { rm -f ${temporary}; echo ${`${path} has changed meanwhile: run the same command again`}; exit 1; }; sync ${temporary}`;
 }

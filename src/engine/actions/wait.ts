@@ -6,6 +6,7 @@ import type { Kind } from './action.ts';
 export const wait: Kind<WaitAction> = {
   reason: () => 'to be seen',
   functions: () => scriptOf('engine/wait'),
-  shell: ({ condition, timeoutSeconds, units = [], restarts = Number.MAX_SAFE_INTEGER }) =>
-    `s_condition() {\n${condition}\n}\n` + sh`s_wait ${timeoutSeconds} ${restarts} ${units}\n`,
+  shell: ({ condition, timeoutSeconds, units = [], restarts = Number.MAX_SAFE_INTEGER, followsStarts }) =>
+    `s_condition() {\n${condition}\n}\ns_meanwhile() { ${followsStarts ? 's_follow_start "$@"' : 'false'}; }\n` +
+    sh`s_wait ${timeoutSeconds} ${restarts} ${units}\n`,
 };

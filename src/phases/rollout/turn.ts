@@ -63,4 +63,5 @@ export const untilRunning = ({ cluster }: Context, unit: string): WaitAction => 
   timeoutSeconds: cluster.rollout.timeoutSeconds,
   units: [unit],
   restarts: RESTARTS,
+  followsStarts: true,
 });

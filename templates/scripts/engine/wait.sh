@@ -1,10 +1,18 @@
 # Behind steps.sh, for steps that wait: `s_wait SECONDS RESTARTS UNIT...` waits until `s_condition` holds, which is defined ahead of it. It waits on the
 # host, where a look costs no round trip. The last look's words are the explanation of a failure. It gives up after that many seconds, or when the units were
 # restarted so many times meanwhile, or at once when the condition exits with 99, and shows their last words.
+#
+# `s_meanwhile UNIT...` is defined ahead of it too: it passes the time between two looks, or fails and leaves that to a pause.
 
 s_restarts() { systemctl show -p NRestarts "$@" | awk -F= '{ n += $2 } END { print n + 0 }'; }
 # Sets s_clock, in hundredths of a second. Looks are many, on hosts that have better to do: no program is started for what the shell knows.
 s_tick() { read -r s_up s_x </proc/uptime; s_clock=$(( ${s_up%.*} * 100 + 1${s_up#*.} )); }
+# Ends when the first of them that systemd is starting has come up, or after two seconds. To order a start that is under way is to wait for it.
+s_follow_start() {
+  set -- $(systemctl list-jobs --no-legend --full "$@")
+  while [ $# -ge 4 ] && [ "$3 $4" != 'start running' ]; do shift 4; done
+  [ $# -ge 4 ] && { timeout --foreground 2 systemctl start --job-mode=fail "$2" >/dev/null 2>&1 || [ $? = 124 ]; }
+}
 s_wait() {
   s_seconds=$1 s_most=$2; shift 2
   s_often='it ends again and again'
@@ -36,7 +44,7 @@ s_wait() {
     fi
     # Twice as long as the look took, from a tenth of a second to a whole one: on a slow host, looks would take the processor from what they wait for.
     s_pause=$((2 * (s_clock - s_began)))
-    sleep "0.$((s_pause < 10 ? 10 : s_pause > 99 ? 99 : s_pause))"
+    s_meanwhile "$@" || sleep "0.$((s_pause < 10 ? 10 : s_pause > 99 ? 99 : s_pause))"
     s_tick
   done
 }

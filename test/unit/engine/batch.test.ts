@@ -88,6 +88,18 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
     expect(statSync(join(root, 'etc/d/b')).mode & 0o777).toBe(0o640);
   });
 
+  test('writes an empty file, alone and among others', async () => {
+    await run([file('etc/a', '')], { shell });
+    await run([file('etc/b', ''), file('etc/c', 'all of it')], { shell });
+    expect(['a', 'b', 'c'].map((name) => readFileSync(join(root, 'etc', name), 'utf8'))).toEqual(['', '', 'all of it']);
+  });
+
+  test('keeps a key from others where its directory has a default ACL that lets all read', async () => {
+    execFileSync('setfacl', ['--default', '--modify', 'group::r,other::r', join(root, 'etc')]);
+    await run([file('etc/key', 'secret')], { shell });
+    expect(statSync(join(root, 'etc/key')).mode & 0o777).toBe(0o600);
+  });
+
   test('stops at the first failure, says which, and keeps what the step said', async () => {
     const { reports } = await run([{ kind: 'script', script: 'echo about to fail; false; echo not reached' }, file('etc/never', 'x')], {
       shell,
@@ -118,18 +130,23 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
     expect(readFileSync(join(root, 'var/owned'), 'utf8')).toBe(`${join(root, 'etc/theirs')}\n`);
   });
 
-  test('has on the disk what reset needs before it replaces a file, and the record at its end', async () => {
-    const theirs = join(root, 'etc/theirs');
-    writeFileSync(theirs, 'theirs');
-    writeFileSync(join(root, 'bin/sync'), `#!/bin/sh\necho "$* while it is $(cat ${theirs})" >>${root}/flushed`, { mode: 0o755 });
-    await run([file('etc/theirs', 'ours')], { shell });
-    expect(readFileSync(join(root, 'flushed'), 'utf8').replaceAll(root, '').trim().split('\n')).toEqual([
-      '/var/before/files/etc/theirs while it is theirs',
-      '/var/owned while it is theirs',
-      '/etc/.theirs.slipway-new while it is theirs',
-      '/var/wanted while it is ours',
-    ]);
-  });
+  test.each(['coreutils', 'another'])(
+    'has on the disk what reset needs before it replaces a file, and the record at its end, with the dd of %s',
+    async (maker) => {
+      const theirs = join(root, 'etc/theirs');
+      writeFileSync(theirs, 'theirs');
+      writeFileSync(join(root, 'bin/sync'), `#!/bin/sh\necho "$* while it is $(cat ${theirs})" >>${root}/flushed`, { mode: 0o755 });
+      const dd = `case $* in --version) echo 'dd (${maker}) 1'; exit ;; *' conv=fsync '*) all=$*; sync "\${all##* of=}" ;; esac; exec /bin/dd "$@"`;
+      writeFileSync(join(root, 'bin/dd'), `#!/bin/sh\n${dd}`, { mode: 0o755 });
+      await run([file('etc/theirs', 'ours')], { shell });
+      expect(readFileSync(join(root, 'flushed'), 'utf8').replaceAll(root, '').trim().split('\n')).toEqual([
+        '/var/before/files/etc/theirs while it is theirs',
+        '/var/owned while it is theirs',
+        '/etc/.theirs.slipway-new while it is theirs',
+        '/var/wanted while it is ours',
+      ]);
+    },
+  );
 
   test('forgets the steps that a step undoes, once that is done', async () => {
     const undoes = ['h/a/file/100%s', 'h/a/unit'];
@@ -273,5 +290,22 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
     );
     expect(outcomes(reports)).toEqual(['started 0', 'done 0', 'started 1', 'done 1', 'started 2', 'failed 2']);
     expect(reports).toContainEqual({ kind: 'output', text: 'it never comes' });
+  });
+
+  test.each([
+    ['a start that is under way', '7 a.service start waiting\n8 b.service start running', 0, 'start --job-mode=fail b.service\n'],
+    ['a pause where that start fails', '8 b.service start running', 1, 'start --job-mode=fail b.service\npause\n'],
+    ['a pause, and starts nothing, where there is none', '7 a.service start waiting\n8 b.service stop running', 0, 'pause\n'],
+  ])('between two looks at units waits for %s', async (_, jobs, code, expected) => {
+    const calls = join(root, 'calls');
+    const systemctl = `case $1 in list-jobs) echo '${jobs}' ;; start) echo "$*" >>${calls}; exit ${code} ;; esac`;
+    writeFileSync(join(root, 'bin/systemctl'), `#!/bin/sh\n${systemctl}`, { mode: 0o755 });
+    writeFileSync(join(root, 'bin/sleep'), `#!/bin/sh\necho pause >>${calls}`, { mode: 0o755 });
+    const units = ['a.service', 'b.service'];
+    const { reports } = await run([{ kind: 'wait', condition: `[ -e ${calls} ]`, timeoutSeconds: 20, units, followsStarts: true }], {
+      shell,
+    });
+    expect(outcomes(reports)).toEqual(['started 0', 'done 0']);
+    expect(readFileSync(calls, 'utf8')).toBe(expected);
   });
 });
