@@ -37,6 +37,8 @@ export function kubeProxyPackages({ network }: Cluster): readonly PackageUse[] {
   return mode === 'ipvs' ? [{ name: 'ipset', provides: ['ipset'] }] : [];
 }
 
+export const PROXY_UNIT = 'kube-proxy.service';
+
 export const kubeProxy: Component = {
   name: 'kube-proxy',
   summary: 'Makes Service addresses work on every node.',
@@ -63,7 +65,7 @@ export const kubeProxy: Component = {
       files: [kubeconfig(identity, PROXY_KUBECONFIG)],
       certificates: [clientCertificate(identity)],
       unit: {
-        name: 'kube-proxy.service',
+        name: PROXY_UNIT,
         path: PROXY_UNIT_FILE,
         template: 'kube-proxy/kube-proxy.service.hbs',
         data: { binary: `${BIN}/kube-proxy`, left: LEFT[cluster.network.proxy.mode] },

@@ -2,6 +2,7 @@ import type { ManifestSpec } from '../components/component.ts';
 import { coredns } from '../components/coredns.ts';
 import { declarations, unwanted, type Declared } from '../components/declare.ts';
 import { API_SERVER_UNIT, kubeApiserver } from '../components/kube-apiserver.ts';
+import { kubeProxy, PROXY_UNIT } from '../components/kube-proxy.ts';
 import { metricsServer } from '../components/metrics-server.ts';
 import { controlPlanes, isControlPlane, isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -12,7 +13,7 @@ import type { CertificateSpec } from '../pki/types.ts';
 import { nodesFrom, registeredNodes } from '../view/nodes.ts';
 import { appliedObjects } from '../view/objects.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
-import { API_READY, serves } from './rollout/turn.ts';
+import { API_READY, hasUnit, serves } from './rollout/turn.ts';
 import { dropUnreadable } from './foreign/objects.ts';
 import { recordedOf } from './steps/drift.ts';
 import { installOn, stepsOf } from './steps/install.ts';
@@ -104,12 +105,21 @@ function application(context: Context, { host, component, declaration }: OnHost)
   ];
 }
 
-/** What a manifest with pods waits for: the nodes that a new cluster is to have first, and its images on those and on all that take pods already. */
+/**
+ * What a manifest with pods waits for: the nodes that a new cluster is to have first, and its images on those and on all that take pods already. A pod that
+ * calls the API before its node has kube-proxy gets no answer, and waits for that for half a minute.
+ */
 function placesForPods(context: Context, firstNodes: readonly string[], images: readonly string[]): StepId[] {
   const registered = registeredNodes(context);
   const awaited = (registered?.size ?? 0) < firstNodes.length ? firstNodes : [];
   const places = plannedHosts(context).filter((host) => isNode(host) && (awaited.includes(host.name) || registered?.has(host.name)));
-  return [...awaited.map((name) => kubeletUpStep({ name })), ...awaitedImages(context, places, images)];
+  // Of one that is there already, it would be the turn that is waited for.
+  const proxies = places.filter((host) => awaited.includes(host.name) && !hasUnit(context, host, PROXY_UNIT));
+  return [
+    ...awaited.map((name) => kubeletUpStep({ name })),
+    ...proxies.map((host) => unitStep(host, kubeProxy)),
+    ...awaitedImages(context, places, images),
+  ];
 }
 
 /** What the host's files are made of: another one means that the manifest must be applied again. */
@@ -177,6 +187,7 @@ function onceReady(context: Context, host: Host, work: readonly Desired[]): Desi
       units: ['etcd.service', API_SERVER_UNIT],
       // Neither waits for anything else that may not be there yet: an API server waits 20 s for its etcd before it ends.
       restarts: 12,
+      followsStarts: true,
     },
     lane: 'api',
     needs: [unitStep(host, kubeApiserver)],

@@ -1,7 +1,8 @@
 import { scriptOf } from '../base/scripts.ts';
+import type { Component } from '../components/component.ts';
 import { etcdStore, flanneld } from '../components/flanneld.ts';
 import { kubeControllerManager } from '../components/kube-controller-manager.ts';
-import { kubeProxy } from '../components/kube-proxy.ts';
+import { kubeProxy, PROXY_UNIT } from '../components/kube-proxy.ts';
 import { kubelet } from '../components/kubelet.ts';
 import { controlPlanes, isNode, KUBECTL, leasesInEtcd } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -9,7 +10,7 @@ import type { Phase } from '../engine/phase.ts';
 import { stepId, waiting, type Desired } from '../engine/step.ts';
 import { startedWithApi } from './steps/api-clients.ts';
 import { plannedHosts, type Context } from './context/context.ts';
-import { install, type Installation } from './steps/install.ts';
+import { install, installOn, stepsOf, type Installation } from './steps/install.ts';
 import { observerOf } from './nodes.ts';
 import { rolledOut } from './rollout/index.ts';
 import { hasUnit, RESTARTS, untilRunning } from './rollout/turn.ts';
@@ -22,9 +23,13 @@ export const network: Phase<Context> = {
   plan(context) {
     const steps = startedWithApi(context, install(context, flanneld, kubeProxy).map(onceStoreIsMade(context))).flatMap(rolledOut(context));
     const added = plannedHosts(context).filter((host) => isNode(host) && ![KUBELET, FLANNELD].some((unit) => hasUnit(context, host, unit)));
-    const names = new Set(added.map(({ name }) => name));
-    const firstStarts = (unit: string): Desired[] => steps.filter((step) => starts(step, unit) && names.has(step.host));
-    const late = [...firstStarts(PROXY), ...onceNodesGetSubnets(context, firstStarts(FLANNELD))];
+    const firstOf = (component: Component): Desired[] => {
+      const ids = new Set(stepsOf(added.flatMap((host) => installOn(context, host, component))).map(({ id }) => id));
+      return steps.filter(({ id }) => ids.has(id));
+    };
+    const firstStarts = firstOf(flanneld).filter((step) => starts(step, FLANNELD));
+    // The bytes of kube-proxy come last, and it starts while flanneld pauses.
+    const late = [...onceNodesGetSubnets(context, firstStarts), ...firstOf(kubeProxy)];
     const lateIds = new Set(late.map(({ id }) => id));
     return [...steps.filter(({ id }) => !lateIds.has(id)), ...added.map((host) => kubeletIsUp(context, host)), ...late].flatMap((step) =>
       isFirstProxy(context, step) ? [noteSysctls(step), step] : [step],
@@ -34,7 +39,6 @@ export const network: Phase<Context> = {
 
 const KUBELET = 'kubelet.service';
 const FLANNELD = 'flanneld.service';
-const PROXY = 'kube-proxy.service';
 const CONTROLLER_MANAGER = 'kube-controller-manager.service';
 
 const starts = ({ action }: Desired, unit: string): boolean => action.kind === 'unit' && action.name === unit;
@@ -54,7 +58,7 @@ const kubeletIsUp = (context: Context, host: Host): Desired => ({
 
 /** A unit is enabled with its first start. That systemd has loaded it says less: a run may have been interrupted when it had written the file. */
 const isFirstProxy = ({ states }: Context, step: Desired): boolean =>
-  starts(step, PROXY) && states[step.host]?.units[PROXY]?.enabled !== true;
+  starts(step, PROXY_UNIT) && states[step.host]?.units[PROXY_UNIT]?.enabled !== true;
 
 /** For reset. They come with modules, of which the kubelet's own rules have loaded that for connections by now. */
 const noteSysctls = (start: Desired): Desired => ({
@@ -70,7 +74,8 @@ const noteSysctls = (start: Desired): Desired => ({
 /**
  * flanneld ends where its node has no subnet. The first controller manager of a cluster gives them out, seconds after the first kubelets are up; from then on
  * nodes have theirs before flanneld looks. Its controllers begin together, and one of them publishes the authority in each namespace: that is waited for, and no
- * node, which may be the slowest or never come. Gives that wait and these starts behind it; nothing where there is nothing to wait for.
+ * node, which may be the slowest or never come. Its lease comes earlier, on a busy host by more than flanneld pauses. Gives that wait and these starts behind
+ * it; nothing where there is nothing to wait for.
  */
 function onceNodesGetSubnets(context: Context, first: readonly Desired[]): Desired[] {
   const observer = observerOf(context);
@@ -82,7 +87,7 @@ function onceNodesGetSubnets(context: Context, first: readonly Desired[]): Desir
     summary: 'wait until nodes get their subnets',
     action: {
       kind: 'wait',
-      condition: `${KUBECTL} -n kube-system wait configmap kube-root-ca.crt --for=create --timeout=10s`,
+      condition: scriptOf('phases/is-made', { KUBECTL, OBJECTS: '/api/v1/namespaces/kube-system/configmaps', NAME: 'kube-root-ca.crt' }),
       timeoutSeconds: context.cluster.rollout.timeoutSeconds,
       units: [CONTROLLER_MANAGER],
       restarts: RESTARTS,

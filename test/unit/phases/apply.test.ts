@@ -58,6 +58,11 @@ describe('the plan of apply', () => {
     expect(waits({ context: { ...context, states: others }, states: others })).toEqual([]);
   });
 
+  test('applies CoreDNS when its first nodes have kube-proxy', () => {
+    const { needs } = planOf({ context: contextOf(), states: {} }).find(({ id }) => id === 'cp-1/addons/coredns')!;
+    expect(needs.filter((id) => id.includes('/kube-proxy/'))).toEqual(['w-1/kube-proxy/unit', 'w-2/kube-proxy/unit']);
+  });
+
   test('waits for subnets beside all that nodes do, so that none holds the others up', () => {
     const { steps } = makePlan(apply, contextOf(), {});
     const waits = waitsFor(steps);
@@ -81,9 +86,11 @@ describe('the plan of apply', () => {
     );
   });
 
-  test('starts flanneld before kube-proxy, unless it has to wait for a subnet', () => {
-    const order = (steps: readonly Step[]): string[] => steps.flatMap(({ id }) => /^w-1\/(flanneld|kube-proxy)\/unit$/.exec(id)?.[1] ?? []);
-    expect(order(planOf({ context: contextOf(), states: {} }))).toEqual(['kube-proxy', 'flanneld']);
+  test('starts flanneld before anything of kube-proxy, whose bytes come later', () => {
+    const order = (steps: readonly Step[]): string[] => [
+      ...new Set(steps.flatMap(({ id }) => /^w-1\/(flanneld(?=\/unit$)|kube-proxy)/.exec(id)?.[1] ?? [])),
+    ];
+    expect(order(planOf({ context: contextOf(), states: {} }))).toEqual(['flanneld', 'kube-proxy']);
     const { context, states } = installed(contextOf());
     const { 'w-1': _, ...others } = states;
     expect(order(planOf({ context: { ...context, states: others }, states: others }))).toEqual(['flanneld', 'kube-proxy']);
