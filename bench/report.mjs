@@ -169,8 +169,8 @@ ${table(
 What Slipway does beyond the script by hand, and where it shows: daemons in sandboxes of systemd (the script has lighter ones, for the control plane
 alone); manifests, labels and a look whether the API server is ready by kubectl, where the script has one curl; etcdutl; a digest of
 every archive; and for each file a temporary one, a flush and a rename, with a record for reset, where the script unpacks one tar. Importing images one by one does not
-show: the script imports one archive. Slipway makes up for a part of that by working while others pause: flanneld does nothing in its first second, in which
-kube-proxy arrives and starts. So the fewer processors there are, the nearer the ratio comes to that of the processor seconds.
+show: the script imports one archive. And the script starts flanneld before nodes have their subnets, which mostly come within its first second; where they do not, it ends
+and starts again. Slipway waits for them.
 
 What looks like a saving and was left alone; the figures are of a Xeon without instructions for SHA-256, where no other processor is named:
 
