@@ -3,7 +3,7 @@ import { count } from '../../base/words.ts';
 import { isNode, KUBECTL, KUBECTL_BURST } from '../../components/topology.ts';
 import { failing, notTried, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
-/** Seconds. */
+/** Seconds, unless the verification has more. */
 const PATIENCE = 35;
 /** Calls of kubectl. Where no kubelet of a thousand answers, all have ended before the trial is given up. */
 const AT_ONCE = 16;
@@ -14,7 +14,8 @@ export const execLogs: VerifyCheck = {
   title: 'kubectl logs and kubectl exec work',
   covers: isNode,
   trial: true,
-  work: ({ namespace }) => scriptOf('checks/exec-logs', { KUBECTL, NAMESPACE: namespace, BURST: KUBECTL_BURST, AT_ONCE, PATIENCE }),
+  work: ({ namespace }, { patience }) =>
+    scriptOf('checks/exec-logs', { KUBECTL, NAMESPACE: namespace, BURST: KUBECTL_BURST, AT_ONCE, PATIENCE: Math.max(PATIENCE, patience) }),
   run({ trial }) {
     const running = Object.entries(trial.pods).filter(([, { address }]) => address !== undefined);
     if (running.length === 0) return notTried('no pod runs');

@@ -8,8 +8,8 @@ s_end=$(( $(cut -d. -f1 /proc/uptime) + $PATIENCE ))
 s_late() { [ "$(cut -d. -f1 /proc/uptime)" -ge "$s_end" ]; }
 ( s_last=$(printf '%s\n' "$s_pods" | tail -1)
   [ -n "$s_last" ] || exit 0
-  until s_exec=$(timeout 30 $KUBECTL -n "$NAMESPACE" exec "$s_last" -c echo -- /coredns -version 2>&1) || s_late; do sleep 0.5; done
-  printf '%s\n' "$s_exec" | sed "s/^/exec $s_last /" ) &
+  until s_exec=$(timeout 30 $KUBECTL -n "$NAMESPACE" exec "$s_last" -c echo -- /coredns -version 2>&1) && [ -n "$s_exec" ] || s_late; do sleep 0.5; done
+  printf '%s\n' "${s_exec:-no answer within 30 s}" | sed "s/^/exec $s_last /" ) &
 s_logs_of() {
   s_which="pod in ($(IFS=,; echo "$*"))"
   until s_logs=$(timeout 30 $KUBECTL -n "$NAMESPACE" logs -l "$s_which" -c echo --prefix --tail=1 --ignore-errors 2>&1)
