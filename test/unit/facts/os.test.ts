@@ -102,6 +102,7 @@ describe('versions', () => {
 describe('package commands', () => {
   const everywhere = ['Debian 12', 'Rocky 9', 'openEuler 22.03', 'SLES 15'] as const;
   const archives = mkdtempSync(join(tmpdir(), 'slipway-os-'));
+  const emptyJournal = mkdtempSync(join(archives, 'updates-'));
   afterAll(() => rmSync(archives, { recursive: true }));
 
   test.each(everywhere)('are POSIX sh on %s', (name) => {
@@ -117,12 +118,12 @@ describe('package commands', () => {
     for (const text of texts) expect(spawnSync('sh', ['-n'], { input: text, encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
   });
 
-  /** Runs a command with functions in the place of the system's tools; each prints its name and what it was given. */
-  /** As the steps run it: the first command that fails ends it. */
+  /** Runs a command with functions in the place of the system's tools. As the steps run it: the first command that fails ends it. */
   function run(text: string, tools: Readonly<Record<string, string>>): { status: number | null; lines: string[] } {
-    // Never the machine's own dpkg.
+    // Never the machine's own dpkg, nor its journal, which has entries while somebody installs a package.
+    const apart = text.replaceAll('/var/lib/dpkg/updates', emptyJournal);
     const functions = Object.entries({ dpkg: 'return 1', ...tools }).map(([name, body]) => `${name.replace('-', '_')}() { ${body}\n}`);
-    const renamed = Object.keys(tools).reduce((result, name) => result.replaceAll(name, name.replace('-', '_')), text);
+    const renamed = Object.keys(tools).reduce((result, name) => result.replaceAll(name, name.replace('-', '_')), apart);
     const { status, stdout } = spawnSync('sh', ['-e'], { input: `${functions.join('\n')}\n${renamed}`, encoding: 'utf8' });
     return {
       status,
