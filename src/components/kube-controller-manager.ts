@@ -1,10 +1,11 @@
 import type { Component } from './component.ts';
 import { signingKeyFile } from './kube-apiserver.ts';
-import { clientCertificate, kubeconfig } from './kubernetes-client.ts';
+import { kubeconfig, servingClient } from './kubernetes-client.ts';
 import { giveLeaseBack } from './leader-lease.ts';
 import { BIN, isControlPlane, leasesInEtcd, localApiServer, PKI, UNITS } from './topology.ts';
 
 const identity = { name: 'controller-manager', user: 'system:kube-controller-manager', server: localApiServer };
+const serving = servingClient(identity);
 const CONFIG = `/etc/kubernetes/${identity.name}.conf`;
 
 export const kubeControllerManager: Component = {
@@ -21,7 +22,7 @@ export const kubeControllerManager: Component = {
       { path: `${PKI}/kubelet-client-ca.crt`, from: { ref: 'signer:kubelet-client' }, mode: '0644' },
       { path: `${PKI}/kubelet-client-ca.key`, from: { ref: 'authority-key:kubelet-client', secret: true } },
     ],
-    certificates: [clientCertificate(identity)],
+    certificates: [serving.certificate],
     unit: {
       name: 'kube-controller-manager.service',
       path: `${UNITS}/kube-controller-manager.service`,
@@ -34,6 +35,7 @@ export const kubeControllerManager: Component = {
         { name: 'authentication-kubeconfig', value: CONFIG },
         { name: 'authorization-kubeconfig', value: CONFIG },
         { name: 'bind-address', value: '127.0.0.1' },
+        ...serving.flags,
         { name: 'allocate-node-cidrs', value: String(!leasesInEtcd(cluster)) },
         { name: 'cluster-cidr', value: cluster.network.podCidr },
         { name: 'node-cidr-mask-size', value: String(cluster.network.nodeCidrMaskSize) },

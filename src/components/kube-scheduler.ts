@@ -1,9 +1,10 @@
 import type { Component } from './component.ts';
-import { clientCertificate, kubeconfig } from './kubernetes-client.ts';
+import { kubeconfig, servingClient } from './kubernetes-client.ts';
 import { giveLeaseBack } from './leader-lease.ts';
 import { BIN, isControlPlane, localApiServer, UNITS } from './topology.ts';
 
 const identity = { name: 'scheduler', user: 'system:kube-scheduler', server: localApiServer };
+const serving = servingClient(identity);
 export const SCHEDULER_KUBECONFIG = `/etc/kubernetes/${identity.name}.conf`;
 
 export const kubeScheduler: Component = {
@@ -15,7 +16,7 @@ export const kubeScheduler: Component = {
   declare: () => ({
     artefacts: ['kube-scheduler'],
     files: [kubeconfig(identity)],
-    certificates: [clientCertificate(identity)],
+    certificates: [serving.certificate],
     unit: {
       name: 'kube-scheduler.service',
       path: `${UNITS}/kube-scheduler.service`,
@@ -28,6 +29,7 @@ export const kubeScheduler: Component = {
         { name: 'authentication-kubeconfig', value: SCHEDULER_KUBECONFIG },
         { name: 'authorization-kubeconfig', value: SCHEDULER_KUBECONFIG },
         { name: 'bind-address', value: '127.0.0.1' },
+        ...serving.flags,
         { name: 'profiling', value: 'false' },
       ],
     },

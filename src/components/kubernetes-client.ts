@@ -1,5 +1,5 @@
 import type { CertificateSpec } from '../pki/types.ts';
-import type { FileSpec } from './component.ts';
+import type { FileSpec, Flag } from './component.ts';
 import { PKI } from './topology.ts';
 
 export interface ClientIdentity {
@@ -23,6 +23,21 @@ export function clientCertificate({ name, user, groups = [] }: Omit<ClientIdenti
     certificatePath: `${PKI}/${name}.crt`,
     keyPath: `${PKI}/${name}.key`,
     owner: 'root:root',
+  };
+}
+
+/**
+ * The one certificate of a daemon that is a client of the API, and serves its health and metrics on the loopback; with the flags that have it serve with that.
+ * Without them it makes two RSA keys at each start, before it leads, and a certificate that nobody can verify (client-go, GenerateSelfSignedCertKey).
+ */
+export function servingClient(identity: ClientIdentity): { certificate: CertificateSpec; flags: Flag[] } {
+  const client = clientCertificate(identity);
+  return {
+    certificate: { ...client, usages: ['server', 'client'], dnsNames: ['localhost'], ipAddresses: ['127.0.0.1'] },
+    flags: [
+      { name: 'tls-cert-file', value: client.certificatePath },
+      { name: 'tls-private-key-file', value: client.keyPath },
+    ],
   };
 }
 

@@ -7,6 +7,7 @@ import { packageRoot } from '../../src/base/package-root.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../src/config/schema.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { ETCDCTL, LOCAL_ETCDCTL } from '../../src/components/etcd.ts';
+import { KUBECTL } from '../../src/components/topology.ts';
 import { loadCluster } from '../../src/config/load.ts';
 import type { Context } from '../../src/phases/context/context.ts';
 import { openCluster } from '../../src/verbs/open/cluster.ts';
@@ -203,6 +204,10 @@ nsenter --net --target "$pid" unshare --mount sh -ec 'mount --bind /run/resolv.c
     expect(stored).toMatch(/^k8s:enc:secretbox:v1:key-1:/);
     expect(stored).not.toContain('open-sesame');
     await lab.kubectl('delete secret marker');
+  });
+
+  test.each([10257, 10259])('answers on port %i of a control plane with a certificate of the cluster', async (port) => {
+    expect(await lab.on('cp-1', `${KUBECTL} --server=https://127.0.0.1:${port} get --raw /healthz`)).toBe('ok');
   });
 
   test('has units of which systemd does not warn', async () => {

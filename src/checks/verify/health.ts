@@ -8,7 +8,7 @@ export function healthProbe(context: VerifyContext, { host, component }: { host:
   const health = declared(context, host).find((entry) => entry.component.name === component)?.declaration.health;
   if (!health) return undefined;
   const { scheme, port, path } = health;
-  // kubectl speaks TLS where nothing else does; its own certificate is not one that the component's was signed by.
+  // kubectl speaks TLS where nothing else does; a component may have been given a certificate from elsewhere by its flags.
   const ask =
     scheme === 'http'
       ? sh`s_get 127.0.0.1 ${port} ${path}`
