@@ -172,12 +172,16 @@ every archive; and for each file a temporary one, a flush and a rename, with a r
 show: the script imports one archive. And the script starts flanneld before nodes have their subnets, which mostly come within its first second; where they do not, it ends
 and starts again. Slipway waits for them.
 
+An artefact of one file travels without a tar, and is written as it is decompressed: for 600 MB an EPYC takes 0.54 processor seconds so, and 0.81 through a pipe into tar.
+
 What looks like a saving and was left alone; the figures are of a Xeon without instructions for SHA-256, where no other processor is named:
 
 - Another digest for archives. openssl hashes 270 MB/s with SHA-256, 420 with SHA-512 and 530 with BLAKE2b, which is up to 1 of 60 processor seconds; but the
   operator's machine would have to hash every new archive once more, and the first host waits for that.
 - Lighter compression on fast links. Four binaries of Kubernetes 1.37.3, 396 MB, are 99 MB with \`zstd -3\`, and an EPYC undoes that in 0.42 processor seconds. \`zstd -1\`
   saves 0.02 of them for 10 MB more, \`zstd --fast=1\` 0.09 for 24, lz4 0.13 for 59; sshd and the digest alone take 0.004 for each MB there, which is 0.04, 0.10 and 0.24.
+- One import for all images. It would spare three hosts 0.12 processor seconds of an EPYC together, and have each kubelet, which needs only \`pause\`, wait for the bytes of CoreDNS.
+- One read of an archive for all hosts. Reading takes less than 0.1 processor seconds of an install, from the kernel's cache; the slowest host would set the pace of all.
 - Larger pieces of an archive. With 256 KiB for 128 and eight hosts at a time, pieces outlive the young generation of V8, and sending takes Node.js nearly three
   times the processor time.
 

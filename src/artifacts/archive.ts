@@ -5,13 +5,13 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { execa } from 'execa';
-import { codeOf, SlipwayError } from '../base/errors.ts';
+import { bug, codeOf, SlipwayError } from '../base/errors.ts';
 import { syncDirectory, syncFile, unlessMissing } from '../base/files.ts';
 import { hasBytes, remember } from './cache.ts';
 import { contentDigest, sumsText } from './digest.ts';
 import { sha256OfFile, writeFileDurably, writeStream } from './files.ts';
 import { bytesOf, bytesOfFile, tar, type Bytes } from './tar.ts';
-import type { Archive, LockedArtefact } from './types.ts';
+import type { Archive, BareFile, LockedArtefact } from './types.ts';
 
 /**
  * Most archives are made for one run, which waits for them. Measured on the binaries of Kubernetes 1.37.2: level 9 takes six times as long for a tenth fewer
@@ -20,38 +20,41 @@ import type { Archive, LockedArtefact } from './types.ts';
 const ZSTD_LEVEL = 3;
 const GZIP_LEVEL = 6;
 
-/** The archive as made earlier, when it is there and whole. */
-export async function findArchive(
-  directory: string,
-  locked: LockedArtefact,
-  compression: Archive['compression'],
-): Promise<Archive | undefined> {
-  const path = archivePath(directory, locked, compression);
-  const sha256 = (await unlessMissing(readFile(`${path}.sha256`, 'utf8')))?.trim();
-  if (!sha256 || !(await hasBytes(path, sha256))) return undefined;
-  return { path, size: (await stat(path)).size, sha256, compression };
-}
-
-export interface ArchiveRequest {
+/** Which archive is meant, and the cache that has it. */
+export interface ArchiveName {
   directory: string;
   locked: LockedArtefact;
   compression: Archive['compression'];
+  /** The artefact's only file, and no tar around it. */
+  bare: boolean;
+}
+
+/** The archive as made earlier, when it is there and whole. */
+export async function findArchive(name: ArchiveName): Promise<Archive | undefined> {
+  const path = archivePath(name);
+  const sha256 = (await unlessMissing(readFile(`${path}.sha256`, 'utf8')))?.trim();
+  if (!sha256 || !(await hasBytes(path, sha256))) return undefined;
+  return { path, size: (await stat(path)).size, sha256, compression: name.compression };
+}
+
+export interface ArchiveRequest extends ArchiveName {
   /** File name to path of its bytes. */
   paths: Readonly<Record<string, string>>;
   signal?: AbortSignal | undefined;
 }
 
 /**
- * A flat tar: the artefact's files and SHA256SUMS. Each archive is one whole zstd frame or gzip member, so several can follow each other
+ * A flat tar: the artefact's files and SHA256SUMS; or the bare file. Each archive is one whole zstd frame or gzip member, so several can follow each other
  * in one stream. Throws ARTIFACT_CACHE_CORRUPT (failed) when a file turns out not to have the locked bytes while it is read, ARTIFACT_TOOL_MISSING
  * (failed) without the zstd program.
  */
-export async function makeArchive({ directory, locked, compression, paths, signal }: ArchiveRequest): Promise<Archive> {
-  const target = archivePath(directory, locked, compression);
+export async function makeArchive(request: ArchiveRequest): Promise<Archive> {
+  const { locked, compression, signal } = request;
+  const target = archivePath(request);
   await mkdir(dirname(target), { recursive: true });
   const temporary = `${target}.${randomUUID()}.tmp`;
   try {
-    const content = await tarOf(locked, paths);
+    const content = await contentOf(request);
     await (compression === 'zstd' ? zstd(content, temporary, { flags: zstdFlags(locked), signal }) : gzip(content, temporary, signal));
     await syncFile(temporary);
     const sha256 = await sha256OfFile(temporary);
@@ -66,15 +69,27 @@ export async function makeArchive({ directory, locked, compression, paths, signa
   }
 }
 
-async function tarOf(locked: LockedArtefact, paths: Readonly<Record<string, string>>): Promise<Bytes> {
+const modeOf = (file: string): number => (file.endsWith('.tar') ? 0o644 : 0o755);
+
+/** What a host makes of a bare archive of this artefact; undefined: it has several files, which want a tar. */
+export function bareFileOf({ files }: LockedArtefact): BareFile | undefined {
+  const [only, ...others] = Object.entries(files);
+  if (only === undefined || others.length > 0) return undefined;
+  const [name, sha256] = only;
+  return { name, mode: modeOf(name).toString(8), sha256 };
+}
+
+async function contentOf({ locked, paths, bare }: ArchiveRequest): Promise<Bytes> {
   const files = await Promise.all(
     Object.entries(locked.files).map(async ([name, sha256]) => {
       const path = paths[name]!;
       const content = checked(bytesOfFile(path, (await stat(path)).size), { path, sha256 });
-      return { name, mode: name.endsWith('.tar') ? 0o644 : 0o755, content };
+      return { name, mode: modeOf(name), content };
     }),
   );
-  return tar([{ name: 'SHA256SUMS', mode: 0o644, content: bytesOf(sumsText(locked.files)) }, ...files]);
+  if (!bare) return tar([{ name: 'SHA256SUMS', mode: 0o644, content: bytesOf(sumsText(locked.files)) }, ...files]);
+  if (files.length !== 1) throw bug(`${locked.name} has ${files.length} files, and cannot do without a tar`);
+  return files[0]!.content;
 }
 
 /** The same bytes; reading them to the end fails when their digest is another. */
@@ -144,7 +159,8 @@ async function gzip(content: Bytes, path: string, signal?: AbortSignal): Promise
   );
 }
 
-function archivePath(directory: string, locked: LockedArtefact, compression: Archive['compression']): string {
-  const made = compression === 'zstd' ? `${zstdFlags(locked).join('')}.tar.zst` : `-${GZIP_LEVEL}.tar.gz`;
+function archivePath({ directory, locked, compression, bare }: ArchiveName): string {
+  const inner = bare ? '' : '.tar';
+  const made = compression === 'zstd' ? `${zstdFlags(locked).join('')}${inner}.zst` : `-${GZIP_LEVEL}${inner}.gz`;
   return join(directory, 'archives', `${locked.name}-${locked.version}-${locked.arch}-${contentDigest(locked.files).slice(0, 16)}${made}`);
 }

@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import pLimit from 'p-limit';
 import { isAbort, SlipwayError, bug, isSlipwayError } from '../base/errors.ts';
-import { findArchive, makeArchive } from './archive.ts';
+import { findArchive, makeArchive, type ArchiveName } from './archive.ts';
 import { closeToOthers, makeCache, openCache, sweep } from './cache.ts';
 import { contentDigest } from './digest.ts';
 import { cacheError } from './files.ts';
@@ -31,6 +31,11 @@ export interface ResolveOptions extends WaitOptions {
   lock?: 'extend' | 'replace' | 'leave' | undefined;
 }
 
+export interface ArchiveOptions extends Pick<WaitOptions, 'signal'> {
+  /** Without a tar, which an artefact of one file can be; default: false. */
+  bare?: boolean;
+}
+
 export interface Store {
   /** What is known of each artefact without fetching anything: from the lock, else from the cache. Same order. */
   known(artefacts: readonly Artefact[]): Promise<(LockedArtefact | undefined)[]>;
@@ -49,7 +54,7 @@ export interface Store {
   /** Where a file of a resolved artefact is on this machine; read-only and executable. */
   path(locked: LockedArtefact, file: string): Promise<string>;
   /** The archive to send to a host: made once, then from the cache. Throws ARTIFACT_CACHE_CORRUPT, ARTIFACT_TOOL_MISSING (no zstd). */
-  archive(locked: LockedArtefact, compression: Archive['compression'], options?: Pick<WaitOptions, 'signal'>): Promise<Archive>;
+  archive(locked: LockedArtefact, compression: Archive['compression'], options?: ArchiveOptions): Promise<Archive>;
   /** Has the archive at this path read when it is asked for next, and made anew if a disk has changed it behind its size and times. */
   doubt(path: string): Promise<void>;
 }
@@ -122,11 +127,13 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
 
     doubt: guarded((path: string) => cache.forget(path)),
 
-    archive: guarded(async (locked: LockedArtefact, compression: Archive['compression'], { signal }: Pick<WaitOptions, 'signal'> = {}) => {
-      const key = JSON.stringify([locked.name, locked.version, locked.arch, locked.files, compression]);
+    archive: guarded(async (locked: LockedArtefact, compression: Archive['compression'], { signal, bare = false }: ArchiveOptions = {}) => {
+      const key = JSON.stringify([locked.name, locked.version, locked.arch, locked.files, compression, bare]);
       let promise = making.get(key);
       if (!promise) {
-        promise = turn[compression](() => archiveOf(locked, compression, signal)).finally(() => making.delete(key));
+        promise = turn[compression](() => archiveOf({ directory: cacheDirectory, locked, compression, bare }, signal)).finally(() =>
+          making.delete(key),
+        );
         making.set(key, promise);
       }
       return promise;
@@ -227,13 +234,14 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
     });
   }
 
-  async function archiveOf(locked: LockedArtefact, compression: Archive['compression'], signal?: AbortSignal): Promise<Archive> {
-    const cached = await findArchive(cacheDirectory, locked, compression);
+  async function archiveOf(name: ArchiveName, signal?: AbortSignal): Promise<Archive> {
+    const { locked } = name;
+    const cached = await findArchive(name);
     if (cached) return cached;
     const paths: Record<string, string> = {};
     for (const file of Object.keys(locked.files)) paths[file] = await pathOf(locked, file);
     try {
-      return await makeArchive({ directory: cacheDirectory, locked, compression, paths, signal });
+      return await makeArchive({ ...name, paths, signal });
     } catch (error) {
       // Which of them it is shows when each is read again.
       if (isSlipwayError(error) && error.code === 'ARTIFACT_CACHE_CORRUPT')

@@ -26,13 +26,25 @@ export interface Lock {
   artifacts: readonly LockedArtefact[];
 }
 
-/** What travels: one tar of the artefact's files and a SHA256SUMS file, compressed once and cached. */
+/** What travels: one tar of the artefact's files and a SHA256SUMS file, or its only file without a tar (see BareFile); compressed once and cached. */
 export interface Archive {
   path: string;
   size: number;
   /** sha256 of the archive file. */
   sha256: string;
   compression: 'zstd' | 'gzip';
+}
+
+/**
+ * The file that an archive without a tar is. A host writes it as it is decompressed: through a pipe into tar it takes half as much processor time again
+ * (docs/performance.md).
+ */
+export interface BareFile {
+  name: string;
+  /** Octal. */
+  mode: string;
+  /** Of the file itself. */
+  sha256: string;
 }
 
 /** The digest by which an artefact is recognised on a host: sha256 over its SHA256SUMS text (`<hex>  <name>\n`, sorted by name). */

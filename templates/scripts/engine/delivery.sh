@@ -1,10 +1,10 @@
 # Behind steps.sh, for deliveries: archives come one behind the other, by `s_obtain` and `s_share` (see obtain.sh), which are defined ahead of it.
 #
-#   s_receive INDEX STEP RECORDED NAME VERSION SIZE SHA256 DIGEST COMPRESSION
+#   s_receive INDEX STEP RECORDED NAME VERSION SIZE SHA256 DIGEST COMPRESSION [FILE MODE FILE_SHA256]
 #
 # takes one of them, checks every byte of it against its digest, unpacks it beside its place and renames it in. Unpacking goes on in the background while the
 # next archive arrives, one at a time: side by side, what is needed first would be there with the last. An archive that could not be written has left the
-# rest of itself in the stream, so that nothing comes after it.
+# rest of itself in the stream, so that nothing comes after it. With a FILE, the archive is that file and no tar.
 # openssl, where it is, uses what the processor has for digests: it takes an eighth of sha256sum's time. All of it is done with the time that others leave: the
 # host may be serving, and where it is new, its package manager and its API server take longest.
 #
@@ -43,8 +43,15 @@ s_unpack() {
   }
   s_share .archive "$7"
   mkdir new
-  # GNU tar copies 10 KiB at a time unless it is told otherwise; others do not hear it.
-  "s_$9" .archive | TAR_OPTIONS=-b512 nice tar -xf - -C new --no-same-owner
+  if [ $# -gt 9 ]; then
+    "s_$9" .archive >"new/${10}"
+    echo "${12}  ${10}" >new/SHA256SUMS
+    chmod "${11}" "new/${10}"
+    chmod 0644 new/SHA256SUMS
+  else
+    # As much at a time as a pipe holds: GNU tar copies 10 KiB unless it is told otherwise; others do not hear it.
+    "s_$9" .archive | TAR_OPTIONS=-b128 nice tar -xf - -C new --no-same-owner
+  fi
   # Not after the rename: from then on it counts as delivered, and no later run may have anything to do here.
   rm .archive
   { echo digest "$8"; find new -type f ! -name .manifest -printf '%s %T@ %P\n'; } >new/.manifest

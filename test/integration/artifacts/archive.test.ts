@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
+import { bareFileOf } from '../../../src/artifacts/archive.ts';
+import { sha256Of } from '../../../src/base/digest.ts';
 import { sha256OfFile } from '../../../src/artifacts/files.ts';
 import { createStore, type Store } from '../../../src/artifacts/store.ts';
 import type { Archive, LockedArtefact } from '../../../src/artifacts/types.ts';
@@ -53,6 +55,16 @@ describe.each(['zstd', 'gzip'] as const)('an archive packed with %s', (compressi
     const out = await unpack([await store.archive(locked, compression), await store.archive(image, compression)]);
     expect((await readdir(out)).sort()).toEqual(['SHA256SUMS', 'image-tool.tar', 'tool', 'toolctl']);
     expect((await stat(join(out, 'image-tool.tar'))).mode & 0o777).toBe(0o644);
+  });
+
+  test('can be the only file itself, and is then not taken for the tar of it', async () => {
+    const inTar = await store.archive(image, compression);
+    const bare = await store.archive(image, compression, { bare: true });
+    const [program, ...flags] = decoder[compression];
+    const { stdout } = await execa(program, [...flags, bare.path], { stripFinalNewline: false });
+    expect(bareFileOf(image)).toEqual({ name: 'image-tool.tar', mode: '644', sha256: sha256Of(stdout) });
+    expect(bareFileOf(locked)).toBeUndefined();
+    expect(await store.archive(image, compression)).toEqual(inTar);
   });
 
   test('is made once for all who ask at the same time, and again with the same bytes when it was damaged', async () => {

@@ -1,10 +1,12 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { sha256Of } from '../../../src/base/digest.ts';
+import type { Delivery } from '../../../src/engine/actions/artefact.ts';
 import { deliveryBatch } from '../../../src/engine/batch.ts';
 import { takeLock } from '../../../src/engine/lock.ts';
 import { stepId, type Step } from '../../../src/engine/step.ts';
@@ -22,12 +24,14 @@ const step: Step = {
   lane: 'delivery',
 };
 const DELIVERED = ['tool/1/.manifest', 'tool/1/tool'];
+const BARE = { name: 'tool', mode: '755', sha256: sha256Of('new') };
 
 let root: string;
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'slipway-delivery-'));
   put(join(root, 'tool'), 'new');
   execFileSync('tar', ['-czf', 'archive', 'tool'], { cwd: root });
+  writeFileSync(join(root, 'bare'), gzipSync('new'));
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
@@ -44,11 +48,16 @@ function filesOn(host: ShellHost): string[] {
 
 const lockOf = (host: ShellHost) => takeLock(host, { run: 'r', operator: 'o@m', verb: 'apply', since: '2026-01-01T00:00:00Z' });
 
-/** Gives back what the script said. `ahead`: shell text that it begins with. */
-async function deliver(host: ShellHost, { ahead = '', sha256 }: { ahead?: string; sha256?: string } = {}): Promise<string> {
-  const path = join(root, 'archive');
+interface Options extends Partial<Pick<Delivery, 'sha256' | 'bare'>> {
+  /** Shell text that the script begins with. */
+  ahead?: string;
+}
+
+/** Gives back what the script said. */
+async function deliver(host: ShellHost, { ahead = '', sha256, bare }: Options = {}): Promise<string> {
+  const path = join(root, bare ? 'bare' : 'archive');
   const bytes = readFileSync(path);
-  const archive = { ...artefact, path, size: bytes.length, sha256: sha256 ?? sha256Of(bytes), compression: 'gzip' } as const;
+  const archive = { ...artefact, path, size: bytes.length, sha256: sha256 ?? sha256Of(bytes), compression: 'gzip', bare } as const;
   const { script, stdin } = deliveryBatch([step], [archive], { run: 'r', token: 't', bytes: async () => undefined, onSent: () => {} });
   const lock = await lockOf(host);
   const { stdout } = await host.run(ahead + script, { stdin });
@@ -57,7 +66,7 @@ async function deliver(host: ShellHost, { ahead = '', sha256 }: { ahead?: string
 }
 
 /** Hosts on which a delivery was killed: one for each command that makes, gives or removes a name, right after it. */
-async function* killedAtEachPoint(before: (host: ShellHost) => void = () => {}): AsyncGenerator<ShellHost> {
+async function* killedAtEachPoint(before: (host: ShellHost) => void = () => {}, options: Options = {}): AsyncGenerator<ShellHost> {
   for (let point = 1; ; point++) {
     const host = shellHost(`h-${point}`, { root });
     before(host);
@@ -66,7 +75,7 @@ async function* killedAtEachPoint(before: (host: ShellHost) => void = () => {}):
       .map((name) => `${name}() { command ${name} "$@"; echo >>${count}; [ "$(wc -l <${count})" != ${point} ] || kill -KILL 0; }\n`)
       .join('');
     mkdirSync(join(host.root, 'opt'), { recursive: true });
-    if ((await deliver(host, { ahead })).includes('@t done 0')) return expect(point).toBeGreaterThan(5);
+    if ((await deliver(host, { ...options, ahead })).includes('@t done 0')) return expect(point).toBeGreaterThan(5);
     yield host;
   }
 }
@@ -112,6 +121,32 @@ test('of bytes with another digest nothing stays', async () => {
       'the next run checks its own copy of them, and makes a damaged one anew\n@t failed 0',
   );
   expect(filesOn(host)).toEqual([]);
+});
+
+describe('a file without a tar', () => {
+  test.each(['755', '644'])('gets mode %s whatever the umask is, and sums that hold', async (mode) => {
+    const host = shellHost('h', { root });
+    expect(await deliver(host, { ahead: 'umask 077\n', bare: { ...BARE, mode } })).toContain('@t done 0');
+    const cwd = join(host.root, 'opt/tool/1');
+    const modes = ['tool', 'SHA256SUMS'].map((name) => (statSync(join(cwd, name)).mode & 0o777).toString(8));
+    expect(modes).toEqual([mode, '644']);
+    expect(execFileSync('sha256sum', ['--check', '--strict', 'SHA256SUMS'], { cwd, encoding: 'utf8' })).toBe('tool: OK\n');
+  });
+
+  test('killed at any point, is either due again or whole', async () => {
+    for await (const host of killedAtEachPoint(undefined, { bare: BARE })) {
+      if (!isDelivered(host)) await deliver(host, { bare: BARE });
+      expect(filesOn(host)).toEqual([...DELIVERED, 'tool/1/SHA256SUMS'].sort());
+      expect(readFileSync(join(host.root, 'opt/tool/1/tool'), 'utf8')).toBe('new');
+    }
+  });
+
+  test('of which only a part could be written does not count as delivered', async () => {
+    put(join(root, 'bin/gzip'), '#!/bin/sh\nprintf ne; echo "gzip: stdout: No space left on device" >&2; exit 1\n');
+    const host = shellHost('h', { root, bin: join(root, 'bin') });
+    expect(await deliver(host, { bare: BARE })).toContain('No space left on device\n@t failed 0');
+    expect(filesOn(host)).toEqual([]);
+  });
 });
 
 describe('of several archives in one stream', () => {
