@@ -7,6 +7,7 @@ import { kubelet } from '../components/kubelet.ts';
 import { controlPlanes, isNode, KUBECTL, leasesInEtcd } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
+import { runsProgram } from '../engine/state.ts';
 import { stepId, waiting, type Desired } from '../engine/step.ts';
 import { startedWithApi } from './steps/api-clients.ts';
 import { plannedHosts, type Context } from './context/context.ts';
@@ -29,7 +30,8 @@ export const network: Phase<Context> = {
     };
     const firstStarts = firstOf(flanneld).filter((step) => starts(step, FLANNELD));
     // The bytes of kube-proxy come last, and it starts while flanneld pauses.
-    const late = [...onceNodesGetSubnets(context, firstStarts), ...firstOf(kubeProxy)];
+    const pauses = added.map((host) => flanneldHasBegun(context, host));
+    const late = [...onceNodesGetSubnets(context, firstStarts), ...pauses, ...firstOf(kubeProxy)];
     const lateIds = new Set(late.map(({ id }) => id));
     return [...steps.filter(({ id }) => !lateIds.has(id)), ...added.map((host) => kubeletIsUp(context, host)), ...late].flatMap((step) =>
       isFirstProxy(context, step) ? [noteSysctls(step), step] : [step],
@@ -53,6 +55,23 @@ const kubeletIsUp = (context: Context, host: Host): Desired => ({
   summary: 'wait until the kubelet is up',
   action: untilRunning(context, KUBELET),
   after: [unitStep(host, kubelet)],
+  onlyIfAny: [unitStep(host, flanneld)],
+});
+
+/**
+ * The node is ready a second after flanneld has begun, in which that does nothing. What is started beside it any earlier takes the processors from what prepares its
+ * start, and on a small host makes that three times as long. Whether it comes up is for the last wait to say.
+ */
+const flanneldHasBegun = (context: Context, host: Host): Desired => ({
+  id: stepId(host.name, flanneld.name, 'begun'),
+  host: host.name,
+  summary: 'wait until flanneld has begun',
+  action: {
+    kind: 'wait',
+    condition: runsProgram() + scriptOf('phases/has-begun', { UNIT: FLANNELD }),
+    timeoutSeconds: context.cluster.rollout.timeoutSeconds,
+    units: [FLANNELD],
+  },
   onlyIfAny: [unitStep(host, flanneld)],
 });
 

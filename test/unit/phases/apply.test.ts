@@ -86,14 +86,15 @@ describe('the plan of apply', () => {
     );
   });
 
-  test('starts flanneld before anything of kube-proxy, whose bytes come later', () => {
+  test('has flanneld begin before anything of kube-proxy, whose bytes come later', () => {
     const order = (steps: readonly Step[]): string[] => [
-      ...new Set(steps.flatMap(({ id }) => /^w-1\/(flanneld(?=\/unit$)|kube-proxy)/.exec(id)?.[1] ?? [])),
+      ...new Set(steps.flatMap(({ id }) => /^w-1\/(flanneld\/(?:unit|begun)$|kube-proxy)/.exec(id)?.[1] ?? [])),
     ];
-    expect(order(planOf({ context: contextOf(), states: {} }))).toEqual(['flanneld', 'kube-proxy']);
+    const wanted = ['flanneld/unit', 'flanneld/begun', 'kube-proxy'];
+    expect(order(planOf({ context: contextOf(), states: {} }))).toEqual(wanted);
     const { context, states } = installed(contextOf());
     const { 'w-1': _, ...others } = states;
-    expect(order(planOf({ context: { ...context, states: others }, states: others }))).toEqual(['flanneld', 'kube-proxy']);
+    expect(order(planOf({ context: { ...context, states: others }, states: others }))).toEqual(wanted);
   });
 
   test('notes kernel parameters before the first start of kube-proxy, also when an earlier run has written its unit', () => {
