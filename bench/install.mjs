@@ -134,10 +134,9 @@ try {
     rows.push(row);
   }
   if (Object.keys(ways).every((way) => chosen.includes(way))) {
-    for (const other of ['hand', 'kubeadm'])
-      console.log(
-        `median of the ratios to ${other}: ${median(rows.map((row) => row.slipway.install / row[other].install)).toFixed(2)} (aim: ${other === 'hand' ? 1.15 : 0.7})`,
-      );
+    const middle = (way) => median(rows.map((row) => row[way].install));
+    for (const [other, aim] of Object.entries({ hand: 1.15, kubeadm: 0.7 }))
+      console.log(`median of the installs, of that of ${other}: ${(middle('slipway') / middle(other)).toFixed(2)} (aim: ${aim})`);
     keep('install', { ...described, rows });
   }
 } finally {

@@ -136,7 +136,8 @@ ${table(
   }),
 )}
 
-${rows.length === 1 ? 'One round.' : `The median of ${rows.length} rounds.`}
+${rows.length === 1 ? 'One round.' : `The median of ${rows.length} rounds.`} An install ends at one of the kubelet's looks at its containers, which are a second apart: rounds differ by
+that second, whoever installs, and so may the medians of a few.
 
 ${table(
   ['round', ...present.map((way) => ways[way]), ...stages.map((stage) => `${stage} done`)],

@@ -22,8 +22,9 @@ export const network: Phase<Context> = {
   title: 'Pod network and Services',
   summary: 'Starts flanneld and kube-proxy on every node; batch by batch where they serve already.',
   plan(context) {
-    const steps = startedWithApi(context, install(context, flanneld, kubeProxy).map(onceStoreIsMade(context))).flatMap(rolledOut(context));
-    const added = plannedHosts(context).filter((host) => isNode(host) && ![KUBELET, FLANNELD].some((unit) => hasUnit(context, host, unit)));
+    const installations = install(context, flanneld, kubeProxy).map(onceStoreIsMade(context)).map(afterFirstKubelet(context));
+    const steps = startedWithApi(context, installations).flatMap(rolledOut(context));
+    const added = plannedHosts(context).filter((host) => isNewNode(context, host));
     const firstOf = (component: Component): Desired[] => {
       const ids = new Set(stepsOf(added.flatMap((host) => installOn(context, host, component))).map(({ id }) => id));
       return steps.filter(({ id }) => ids.has(id));
@@ -42,6 +43,18 @@ export const network: Phase<Context> = {
 const KUBELET = 'kubelet.service';
 const FLANNELD = 'flanneld.service';
 const CONTROLLER_MANAGER = 'kube-controller-manager.service';
+
+export const isNewNode = (context: Context, host: Host): boolean =>
+  isNode(host) && ![KUBELET, FLANNELD].some((unit) => hasUnit(context, host, unit));
+
+/** That is started in another lane, and both look for the node that it registers. */
+function afterFirstKubelet(context: Context): (installation: Installation) => Installation {
+  return (installation) => {
+    const { host, start } = installation;
+    if (start === undefined || !isNewNode(context, host)) return installation;
+    return { ...installation, start: waiting(start, { after: [unitStep(host, kubelet)] }) };
+  };
+}
 
 const starts = ({ action }: Desired, unit: string): boolean => action.kind === 'unit' && action.name === unit;
 

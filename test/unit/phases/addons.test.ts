@@ -111,7 +111,7 @@ describe('what starts pods', () => {
   const awaited = (id: string, context: Context): string[] =>
     makePlan(apply, context, context.states)
       .steps.find((step) => step.id === id)!
-      .needs.filter((need) => /\/(kubelet|runtime)\//.test(need));
+      .needs.filter((need) => /\/(kubelet(?!\/file\/)|runtime)\//.test(need));
 
   test('waits in a new cluster for as many nodes as it has pods, with its image, and for a control plane only where workers are too few', () => {
     expect(awaited('cp-1/addons/coredns', contextOf())).toEqual([

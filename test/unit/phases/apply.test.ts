@@ -58,6 +58,20 @@ describe('the plan of apply', () => {
     expect(waits({ context: { ...context, states: others }, states: others })).toEqual([]);
   });
 
+  test('writes the files of flanneld on a new node without waiting for the API, and starts it after the kubelet', () => {
+    const waits = waitsFor(makePlan(apply, contextOf(), {}).steps);
+    const before = (id: string): string[] => {
+      const found = new Set(waits.get(id as never));
+      for (const each of found) for (const earlier of waits.get(each)!) found.add(earlier);
+      return [...found];
+    };
+    expect(before('w-1/flanneld/file/etc/systemd/system/flanneld.service')).not.toContain('cp-1/addons/api');
+    expect(before('w-1/kubelet/unit')).toEqual(
+      expect.arrayContaining(['cp-1/addons/api', 'w-1/containerd/unit', 'w-1/kubelet/link/kubelet']),
+    );
+    expect(waits.get('w-1/flanneld/unit' as never)).toContain('w-1/kubelet/unit');
+  });
+
   test('applies CoreDNS when its first nodes have kube-proxy', () => {
     const { needs } = planOf({ context: contextOf(), states: {} }).find(({ id }) => id === 'cp-1/addons/coredns')!;
     expect(needs.filter((id) => id.includes('/kube-proxy/'))).toEqual(['w-1/kube-proxy/unit', 'w-2/kube-proxy/unit']);
