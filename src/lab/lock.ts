@@ -13,6 +13,9 @@ export interface LockOptions {
 
 const busy = 75;
 
+/** Seconds that everybody waits: the child that holds the lock of a killed run ends a moment after it, and on a busy machine after the next command has begun. */
+const GRACE = 2;
+
 /** Does `work` under an exclusive flock on `file`, which is removed afterwards. A killed run holds nothing. */
 export async function withLock<T>(file: string, options: LockOptions, work: () => Promise<T>): Promise<T> {
   const release = await takeLock(file, options);
@@ -55,7 +58,7 @@ export async function takeLock(file: string, options: LockOptions): Promise<() =
  */
 async function hold(file: string, wait: boolean): Promise<'busy' | 'stale' | (() => Promise<void>)> {
   const script = '[ /proc/self/fd/3 -ef "$0" ] || exit 1; echo held; exec cat';
-  const options = [...(wait ? [] : ['--nonblock']), '--conflict-exit-code', String(busy)];
+  const options = [...(wait ? [] : ['--timeout', String(GRACE)]), '--conflict-exit-code', String(busy)];
   // Descriptor 3 is opened by the outer shell, so that its number is known.
   const child = execa('sh', ['-c', 'exec 3<>"$1"; shift; flock "$@" 3 || exit; exec sh -c "$SCRIPT" "$FILE"', 'lock', file, ...options], {
     reject: false,

@@ -1,4 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -35,6 +37,12 @@ describe('a lock', () => {
     expect(done).toEqual([0, 1, 2, 3, 4, 5]);
     expect(most).toBe(1);
     expect(existsSync(file)).toBe(false);
+  });
+
+  test('that a killed run lets go of a moment late is no error', async () => {
+    const holder = spawn('flock', [file, 'sh', '-c', 'echo held; sleep 0.3']);
+    await once(holder.stdout, 'data');
+    await expect(withLock(file, { wait: false, what: 'a test' }, () => Promise.resolve('in'))).resolves.toBe('in');
   });
 
   test('that is held is an error for whoever does not wait', async () => {
