@@ -70,7 +70,7 @@ export interface CallerOptions {
   outside?: string | undefined;
   /** Where containerd keeps what it keeps until the next boot. */
   runtime: string;
-  /** Seconds that Services may need to be known everywhere. */
+  /** Seconds that pods may need to listen, and Services to be known everywhere. */
   patience: number;
 }
 
@@ -79,41 +79,41 @@ export interface CallerOptions {
  * Prints one line for each: `KIND WHAT ANSWER`.
  */
 export function callerScript({ namespace, own, port, pods, services, hostPort, outside, runtime, patience }: CallerOptions): string {
-  const call = (words: string, address: string, more: Partial<{ port: number; until: number; path: 'who' | 'large' }> = {}): string => {
-    const { port: to = 80, until = patience, path = 'who' } = more;
-    return `${sh`s_until ${words} ${ANSWERS[path]} ${until} s_call ${address} ${to}`} "$s_${path}"`;
+  const call = (words: string, address: string, more: Partial<{ port: number; path: 'who' | 'large' }> = {}): string => {
+    const { port: to = 80, path = 'who' } = more;
+    return `${sh`s_until ${words} ${ANSWERS[path]} s_call ${address} ${to}`} "$s_${path}"`;
   };
   const toPods = Object.entries(pods).flatMap(([name, address]) => [
-    call(`pod ${name}`, address, { port, until: POD_PATIENCE }),
-    call(`large ${name}`, address, { port, until: POD_PATIENCE, path: 'large' }),
+    call(`pod ${name}`, address, { port }),
+    call(`large ${name}`, address, { port, path: 'large' }),
   ]);
   const fromPod = [
     ...toPods,
     ...(services.name === undefined
       ? []
-      : [sh`s_until 'dns -' ${ANSWERS.who} ${patience} s_by_name ${services.name}`, sh`s_until 'search -' '*' 0 s_search`]),
+      : [sh`s_until 'dns -' ${ANSWERS.who} s_by_name ${services.name}`, sh`s_until 'search -' '*' s_search`]),
     call('service -', services.echo),
     call('self -', services.self),
-    ...(outside === undefined ? [] : [sh`s_until ${`outside ${outside}`} 'reached *' ${POD_PATIENCE} s_reach ${outside}`]),
+    ...(outside === undefined ? [] : [sh`s_until ${`outside ${outside}`} 'reached *' s_reach ${outside}`]),
   ];
   const fromHost = [
-    call('host -', own.address, { port, until: POD_PATIENCE }),
+    call('host -', own.address, { port }),
     call('host-service -', services.echo),
-    ...(hostPort ? [call(`host-port ${hostPort.pod}`, hostPort.address, { port: hostPort.port, until: POD_PATIENCE })] : []),
+    ...(hostPort ? [call(`host-port ${hostPort.pod}`, hostPort.address, { port: hostPort.port })] : []),
   ];
   const sandbox = `"io.kubernetes.cri.sandbox-name":"${own.name}","io.kubernetes.cri.sandbox-namespace":"${namespace}"`;
   // Calls to some hundred pods are too long for an argument.
   return `command -v bash >/dev/null || { echo 'nothing - bash is not installed'; exit 0; }
 s_pod=$(grep -lF ${quote(sandbox)} ${quote(tasksIn(runtime))}/*/config.json | head -n 1)
 s_pid=$(cat "\${s_pod%/*}/init.pid") || { echo 'nothing - containerd does not know the pod'; exit 0; }
-printf %s ${quote(sideBySide(fromPod))} | nsenter --net="/proc/$s_pid/ns/net" sh -s "/proc/$s_pid/root/etc/resolv.conf" &
-${sideBySide(fromHost)}`;
+printf %s ${quote(sideBySide(fromPod, patience))} | nsenter --net="/proc/$s_pid/ns/net" sh -s "/proc/$s_pid/root/etc/resolv.conf" &
+${sideBySide(fromHost, patience)}`;
 }
 
-/** Takes commands, each `s_until WORDS PATTERN SECONDS COMMAND...`. */
-function sideBySide(calls: readonly Shell[]): Shell {
+/** Takes commands, each `s_until WORDS PATTERN COMMAND...`. */
+function sideBySide(calls: readonly Shell[], patience: number): Shell {
   const all = calls.map((text, i) => `${text} &${(i + 1) % AT_ONCE === 0 ? ' wait' : ''}\n`);
-  return `${HTTP_GET}${DNS_LOOKUP}${scriptOf('checks/calls', { DNS_PATIENCE })}${all.join('')}wait\n`;
+  return `${HTTP_GET}${DNS_LOOKUP}${scriptOf('checks/calls', { PATIENCE: patience, CALL_PATIENCE, DNS_PATIENCE })}${all.join('')}wait\n`;
 }
 
 /** Patterns of the shell for what is not asked again. A CoreDNS that has just started may answer before it has the metric that names it. */
@@ -121,7 +121,7 @@ const ANSWERS = { who: 'HTTP 200 *zone=*', large: 'HTTP 200 *' };
 
 const AT_ONCE = 32;
 /** Seconds, more than three calls may take: on a busy host the first ones may be lost. */
-const POD_PATIENCE = 12;
+const CALL_PATIENCE = 12;
 /**
  * Seconds for which CoreDNS may not know a new name when the API was away: it pauses for up to a minute before it watches again, is told that it has missed
  * too much, and pauses once more before it lists (client-go, tools/cache/reflector.go).

@@ -1,16 +1,18 @@
-# Functions for calls that are made side by side, each by `s_until WORDS PATTERN SECONDS COMMAND...`: it prints the words and the answer, as soon as that is as
-# the pattern has it. What was made a moment ago may not be known everywhere yet: so it asks again, for some seconds; where a name is not known, for
-# DNS_PATIENCE. Its first parameter is the resolv.conf of a pod. Behind http-get.sh, and s_lookup of dns-lookup.bash.
+# Functions for calls that are made side by side, each by `s_until WORDS PATTERN COMMAND...`: it prints the words and the answer, as soon as that is as the
+# pattern has it. What was made a moment ago may not be known everywhere yet, and a pod that is Ready may not listen yet: so it asks again, until PATIENCE
+# seconds after the first call of all, and for CALL_PATIENCE at least; where a name is not known, for DNS_PATIENCE. Its first parameter is the resolv.conf
+# of a pod. Behind http-get.sh, and s_lookup of dns-lookup.bash.
 #
 # `s_call ADDRESS PORT PATH` is such a command. A connection that was begun a moment before kube-proxy wrote the rules of a Service never learns of them: the
 # first is given up after a second, and is not the last.
 
+s_end=$(($(date +%s) + $PATIENCE))
 s_until() {
-  s_words=$1 s_good=$2 s_for=$3 s_start=$(date +%s) s_within=1; shift 3
+  s_words=$1 s_good=$2 s_start=$(date +%s) s_within=1; shift 2
   while s_answer=$("$@" | tr '\n' ' '); do
-    s_most=$s_for
-    case $s_answer in $s_good) break ;; *NXDOMAIN*) [ "$s_for" -gt "$DNS_PATIENCE" ] || s_most=$DNS_PATIENCE ;; esac
-    [ "$s_within" = 1 ] || [ "$(date +%s)" -lt $((s_start + s_most)) ] || break
+    case $s_answer in $s_good) break ;; *NXDOMAIN*) s_for=$DNS_PATIENCE ;; *) s_for=$CALL_PATIENCE ;; esac
+    s_now=$(date +%s)
+    [ "$s_within" = 1 ] || [ "$s_now" -lt "$s_end" ] || [ "$s_now" -lt $((s_start + s_for)) ] || break
     s_within=7
     sleep 0.2
   done

@@ -101,7 +101,7 @@ describe('the caller of a node', () => {
       ...options,
     });
 
-  const impatient = (script: string): string => script.replaceAll(/('HTTP 200 [^']*') \d+/g, '$1 0');
+  const impatient = (script: string): string => script.replaceAll(/CALL_PATIENCE=\d+/g, 'CALL_PATIENCE=0');
 
   /** With containerd's files of one pod, whose network is this machine's. */
   async function calls({
@@ -196,6 +196,24 @@ describe('the caller of a node', () => {
     } finally {
       service.closeAllConnections();
       service.close();
+    }
+  });
+
+  test('gives a pod that is Ready and does not answer yet the patience of the verification', async () => {
+    let turnedAway = 0;
+    const pod = createServer(({ socket }, response) => {
+      // Each of the six calls several times.
+      if (turnedAway++ < 30) socket.destroy();
+      else response.end('coredns_plugin_enabled{name="prometheus",zone="echo-0."} 1\n');
+    });
+    await new Promise<void>((listening) => pod.listen(0, '127.0.0.1', listening));
+    try {
+      const { port } = pod.address() as AddressInfo;
+      const script = impatient(caller({ port, pods: { 'echo-0': '127.0.0.1' }, patience: 90 }));
+      const found = await calls({ http: port, dns: 9, script });
+      expect(found.map(({ ok }) => ok)).toEqual(Array(6).fill(true));
+    } finally {
+      pod.close();
     }
   });
 
