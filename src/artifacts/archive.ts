@@ -25,8 +25,7 @@ export interface ArchiveName {
   directory: string;
   locked: LockedArtefact;
   compression: Archive['compression'];
-  /** The artefact's only file, and no tar around it. */
-  bare: boolean;
+  bare: Archive['bare'];
 }
 
 /** The archive as made earlier, when it is there and whole. */
@@ -34,7 +33,7 @@ export async function findArchive(name: ArchiveName): Promise<Archive | undefine
   const path = archivePath(name);
   const sha256 = (await unlessMissing(readFile(`${path}.sha256`, 'utf8')))?.trim();
   if (!sha256 || !(await hasBytes(path, sha256))) return undefined;
-  return { path, size: (await stat(path)).size, sha256, compression: name.compression };
+  return { path, size: (await stat(path)).size, sha256, compression: name.compression, bare: name.bare };
 }
 
 export interface ArchiveRequest extends ArchiveName {
@@ -49,7 +48,7 @@ export interface ArchiveRequest extends ArchiveName {
  * (failed) without the zstd program.
  */
 export async function makeArchive(request: ArchiveRequest): Promise<Archive> {
-  const { locked, compression, signal } = request;
+  const { locked, compression, bare, signal } = request;
   const target = archivePath(request);
   await mkdir(dirname(target), { recursive: true });
   const temporary = `${target}.${randomUUID()}.tmp`;
@@ -63,7 +62,7 @@ export async function makeArchive(request: ArchiveRequest): Promise<Archive> {
     await rename(temporary, target);
     await syncDirectory(dirname(target));
     await remember(target);
-    return { path: target, size: (await stat(target)).size, sha256, compression };
+    return { path: target, size: (await stat(target)).size, sha256, compression, bare };
   } finally {
     await rm(temporary, { force: true });
   }

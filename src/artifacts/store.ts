@@ -3,7 +3,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import pLimit from 'p-limit';
 import { isAbort, SlipwayError, bug, isSlipwayError } from '../base/errors.ts';
-import { findArchive, makeArchive, type ArchiveName } from './archive.ts';
+import { bareFileOf, findArchive, makeArchive, type ArchiveName } from './archive.ts';
 import { closeToOthers, makeCache, openCache, sweep } from './cache.ts';
 import { contentDigest } from './digest.ts';
 import { cacheError } from './files.ts';
@@ -32,7 +32,7 @@ export interface ResolveOptions extends WaitOptions {
 }
 
 export interface ArchiveOptions extends Pick<WaitOptions, 'signal'> {
-  /** Without a tar, which an artefact of one file can be; default: false. */
+  /** Without a tar where the artefact has one file; default: false. */
   bare?: boolean;
 }
 
@@ -127,7 +127,9 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
 
     doubt: guarded((path: string) => cache.forget(path)),
 
-    archive: guarded(async (locked: LockedArtefact, compression: Archive['compression'], { signal, bare = false }: ArchiveOptions = {}) => {
+    archive: guarded(async (locked: LockedArtefact, compression: Archive['compression'], options: ArchiveOptions = {}) => {
+      const { signal } = options;
+      const bare = options.bare === true ? bareFileOf(locked) : undefined;
       const key = JSON.stringify([locked.name, locked.version, locked.arch, locked.files, compression, bare]);
       let promise = making.get(key);
       if (!promise) {

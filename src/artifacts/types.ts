@@ -33,6 +33,8 @@ export interface Archive {
   /** sha256 of the archive file. */
   sha256: string;
   compression: 'zstd' | 'gzip';
+  /** Undefined: it is a tar. */
+  bare: BareFile | undefined;
 }
 
 /**

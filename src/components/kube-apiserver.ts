@@ -56,6 +56,7 @@ const tools = { kubectl: '/usr/local/bin/kubectl', etcdctl: '/usr/local/bin/etcd
 
 /** Keeps clients away from an API server without etcd: see the script. The API server's unit wants this one. */
 const FENCE = { script: `${TOOLS}/fence`, unit: 'kube-apiserver-fence.service' };
+const UNTIL_READY = `${TOOLS}/until-ready`;
 
 /** For the requests in flight, when the load balancers have noticed that it ends. */
 const DRAIN_SECONDS = 26;
@@ -120,6 +121,15 @@ export const kubeApiserver: Component = {
           reloaded: true,
         },
         {
+          path: UNTIL_READY,
+          from: {
+            template: 'kube-apiserver/until-ready.sh.hbs',
+            data: { kubectl: KUBECTL, port: API_PORT, identity: `${PKI}/super-admin` },
+          },
+          mode: '0700',
+          reloaded: true,
+        },
+        {
           path: `${UNITS}/${FENCE.unit}`,
           from: { template: 'kube-apiserver/kube-apiserver-fence.service.hbs', data: { script: FENCE.script } },
           mode: '0644',
@@ -171,7 +181,7 @@ export const kubeApiserver: Component = {
         template: 'kube-apiserver/kube-apiserver.service.hbs',
         data: {
           binary: `${BIN}/kube-apiserver`,
-          kubectl: KUBECTL,
+          untilReady: UNTIL_READY,
           fence: FENCE,
           oomScore: oomScore(facts, 'server'),
           stopSeconds: noticeSeconds(cluster) + DRAIN_SECONDS,

@@ -1,7 +1,22 @@
-import { createReadStream } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 
 /** Bytes that are read and sent at once: so few that they are gone before the collector takes them for something that stays (see collectSent). */
 const PIECE = 128 << 10;
 
-/** The bytes of an archive, piece by piece. Hosts share the kernel's copy of it: one in this program costs more to collect than to read again. */
-export const piecesOf = (path: string): AsyncIterable<Buffer> => createReadStream(path, { highWaterMark: PIECE });
+/**
+ * The bytes of an archive, piece by piece. Hosts share the kernel's copy of it: one in this program costs more to collect than to read again. To hand each
+ * read to another thread and back would cost as much as the read itself.
+ */
+export function* piecesOf(path: string): Generator<Buffer> {
+  const file = openSync(path, 'r');
+  try {
+    for (;;) {
+      const piece = Buffer.allocUnsafe(PIECE);
+      const length = readSync(file, piece);
+      if (length === 0) return;
+      yield piece.subarray(0, length);
+    }
+  } finally {
+    closeSync(file);
+  }
+}

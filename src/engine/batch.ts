@@ -130,10 +130,10 @@ export function deliveryBatch(
     conversation.on('error', () => {});
     return { script: text, stdin: conversation, conversation };
   }
-  async function* archives(): AsyncGenerator<Buffer> {
+  function* archives(): Generator<Buffer> {
     let sent = 0;
     for (const { path } of deliveries)
-      for await (const chunk of piecesOf(path)) {
+      for (const chunk of piecesOf(path)) {
         yield chunk;
         options.onSent((sent += chunk.length));
       }

@@ -202,7 +202,7 @@ export function createRelay({ identity, isSlow: known }: Sharing, runner: (host:
       if (sent.has(`${host} ${sha256}`)) return void stdin.end();
       sent.add(`${host} ${sha256}`);
       stdin.write('here\n');
-      for await (const chunk of piecesOf(path)) {
+      for (const chunk of piecesOf(path)) {
         if (stdin.destroyed) return;
         if (!stdin.write(chunk)) await drained(stdin);
         const awaited = receiving.get(sha256);

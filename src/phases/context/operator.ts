@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import { bareFileOf } from '../../artifacts/archive.ts';
 import { contentDigest } from '../../artifacts/digest.ts';
 import { progressText } from '../../artifacts/progress-text.ts';
 import type { Store } from '../../artifacts/store.ts';
@@ -33,7 +32,7 @@ export function operator({ context, store, state }: OperatorOptions): { material
   const archives = new Map<string, Promise<Archive>>();
   const archiveOf = (locked: LockedArtefact, compression: Archive['compression']): Promise<Archive> => {
     const name = `${key(locked)} ${compression}`;
-    const found = archives.get(name) ?? store.archive(locked, compression, { bare: bareFileOf(locked) !== undefined });
+    const found = archives.get(name) ?? store.archive(locked, compression, { bare: true });
     archives.set(name, found);
     // One that turned out to be damaged can be made again.
     found.catch((error: unknown) => isToolMissing(error) || archives.delete(name));
@@ -95,7 +94,7 @@ export function operator({ context, store, state }: OperatorOptions): { material
           size: archive.size,
           sha256: archive.sha256,
           compression: archive.compression,
-          bare: bareFileOf(locked),
+          bare: archive.bare,
           path: archive.path,
         };
       },

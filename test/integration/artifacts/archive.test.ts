@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
-import { bareFileOf } from '../../../src/artifacts/archive.ts';
 import { sha256Of } from '../../../src/base/digest.ts';
 import { sha256OfFile } from '../../../src/artifacts/files.ts';
 import { createStore, type Store } from '../../../src/artifacts/store.ts';
@@ -62,8 +61,8 @@ describe.each(['zstd', 'gzip'] as const)('an archive packed with %s', (compressi
     const bare = await store.archive(image, compression, { bare: true });
     const [program, ...flags] = decoder[compression];
     const { stdout } = await execa(program, [...flags, bare.path], { stripFinalNewline: false });
-    expect(bareFileOf(image)).toEqual({ name: 'image-tool.tar', mode: '644', sha256: sha256Of(stdout) });
-    expect(bareFileOf(locked)).toBeUndefined();
+    expect(bare.bare).toEqual({ name: 'image-tool.tar', mode: '644', sha256: sha256Of(stdout) });
+    expect(await store.archive(locked, compression, { bare: true })).toEqual(await store.archive(locked, compression));
     expect(await store.archive(image, compression)).toEqual(inTar);
   });
 
