@@ -40,6 +40,7 @@ ${sh`mount -t overlay overlay -o ${layers} ${`${directory}/root`}`}`,
     // The link of the start before may outlive it for a moment.
     begin: `${sh`ip link delete ${hostLink(options.machine)}`} 2>/dev/null || true`,
     command: unsynced(nspawn(options)),
+    weight: 1,
   };
 }
 

@@ -27,9 +27,10 @@ export async function switchOn(lab: LabRecord, host: LabHostRecord): Promise<voi
   await destroyGroup(groups, group);
   const directory = hostRoot(lab.name, host.name);
   const script = join(directory, 'supervisor.sh');
-  await writeFile(script, supervisorScript({ ...groups, group, power: await powerOf(lab, host, groups) }));
+  const power = await powerOf(lab, host, groups);
+  await writeFile(script, supervisorScript({ ...groups, group, power }));
   const log = join(directory, 'console.log');
-  await (groups.units ? startUnit(unitName(lab.name, host.name), script, log) : startDetached(script, log));
+  await (groups.units ? startUnit(unitName(lab.name, host.name), { script, log, weight: power.weight }) : startDetached(script, log));
 }
 
 async function powerOf(lab: LabRecord, host: LabHostRecord, { version }: Cgroups): Promise<Power> {
@@ -40,11 +41,12 @@ async function powerOf(lab: LabRecord, host: LabHostRecord, { version }: Cgroups
   return containerPower({ ...options, layers, hostname, version, systemd: await systemdOf(image), binds: machinePaths() });
 }
 
-async function startUnit(unit: string, script: string, log: string): Promise<void> {
+async function startUnit(unit: string, { script, log, weight }: { script: string; log: string; weight: number }): Promise<void> {
   const properties = [
     ...['Delegate=yes', 'PrivateMounts=yes', 'TasksMax=infinity', 'OOMPolicy=continue', 'KillSignal=SIGKILL'],
     // nspawn's way to say that the host wants to be started again.
     ...['RestartForceExitStatus=133', 'SuccessExitStatus=133', 'RestartSec=100ms', 'StartLimitIntervalSec=0'],
+    `CPUWeight=${100 * weight}`,
     ...[`StandardOutput=append:${log}`, `StandardError=append:${log}`],
   ];
   await run('systemd-run', [

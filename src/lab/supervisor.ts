@@ -9,6 +9,8 @@ export interface Power {
   begin: Shell;
   /** Ends when the host does: with 133 when it wants to be started again, which is nspawn's way to say so. */
   command: readonly string[];
+  /** As how many hosts it counts when this machine's processors are short. */
+  weight: number;
 }
 
 export interface SupervisorOptions {
@@ -31,8 +33,8 @@ export function supervisorScript(options: SupervisorOptions): string {
 [ -e "$0" ] || exit 0
 ${options.power.prepare}
 `;
-  const { hierarchies, group, version, units } = options;
-  const groups = (): Shell => scriptOf('lab/groups', { HIERARCHIES: hierarchies, GROUP: group, VERSION: version });
+  const { hierarchies, group, version, units, power } = options;
+  const groups = (): Shell => scriptOf('lab/groups', { HIERARCHIES: hierarchies, GROUP: group, VERSION: version, WEIGHT: power.weight });
   return `#!/bin/sh
 set -eu
 ${units ? prepare + unitPart(options) : groups() + prepare + loopPart(options)}`;

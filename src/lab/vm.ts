@@ -51,6 +51,8 @@ ip link set ${link} master ${bridge} up`,
       ...['-device', 'virtio-rng-pci', '-kernel', kernel, '-initrd', initrd],
       ...['-append', ['root=/dev/vda rw console=ttyS0 net.ifnames=0', ...(accelerator === 'tcg' ? EMULATED : [])].join(' ')],
     ],
+    // Emulation has one thread, and is too slow for the time limits of Kubernetes when it has to share its core.
+    weight: accelerator === 'tcg' ? 16 : 1,
   };
 }
 

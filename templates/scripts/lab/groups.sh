@@ -1,6 +1,6 @@
 # Control groups of one host: GROUP below each of HIERARCHIES (their mount points), in VERSION 1 or 2. `enter NAME` puts this process into one of its groups,
 # `clear_groups` removes those that its machine has left. In the end all are gone; also when it fails half-way: nobody else would look for groups that are made
-# after the lab is gone.
+# after the lab is gone. WEIGHT is its share of the processors, as a multiple of the kernel's default.
 
 # v1 wants processors and memory nodes named in every new cpuset; v2 hands controllers down one level at a time.
 pass_on() {
@@ -35,3 +35,7 @@ leave() {
 [ "$PPID" = "$1" ] || exit 0
 trap leave EXIT
 enter supervisor
+for hierarchy in $HIERARCHIES; do
+  [ ! -e "$hierarchy/$GROUP/cpu.shares" ] || echo $((1024 * $WEIGHT)) >"$hierarchy/$GROUP/cpu.shares"
+  [ ! -e "$hierarchy/$GROUP/cpu.weight" ] || echo $((100 * $WEIGHT)) >"$hierarchy/$GROUP/cpu.weight"
+done
