@@ -121,7 +121,8 @@ try {
   const rows = [];
   for (let round = 1; round <= rounds; round++) {
     const row = {};
-    for (const way of chosen) {
+    // What ran before counts: a virtual machine may have given back memory meanwhile, and touches that anew at many times the cost.
+    for (const way of round % 2 === 1 ? chosen : chosen.toReversed()) {
       console.log(`round ${round}, ${way}:`);
       row[way] = await ways[way]();
       const { processor } = row[way];
