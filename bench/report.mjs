@@ -139,6 +139,9 @@ ${table(
 ${rows.length === 1 ? 'One round.' : `The median of ${rows.length} rounds.`} An install ends at one of the kubelet's looks at its containers, which are a second apart: rounds differ by
 that second, whoever installs, and so may the medians of a few.
 
+The slower the processors, the more Slipway's extra work shows. In eight rounds on an EPYC whose cores others shared from outside, by hand took from 13.7 to 25.9 s, and
+the medians were 18.1 s by hand, 32.5 s by kubeadm and 22.5 s by Slipway: 1.25 and 0.69. A look took 1.3 s by hand there, and a second apply 1.5 s.
+
 ${table(
   ['round', ...present.map((way) => ways[way]), ...stages.map((stage) => `${stage} done`)],
   rows.map((row, i) => [
@@ -168,7 +171,7 @@ ${table(
 )}
 
 What Slipway does beyond the script by hand, and where it shows: daemons in sandboxes of systemd (the script has lighter ones, for the control plane
-alone); manifests, labels and a look whether the API server is ready by kubectl, where the script has one curl; etcdutl; a digest of
+alone); manifests and labels by kubectl, where the script has one curl; etcdutl; a digest of
 every archive; and for each file a temporary one, a flush and a rename, with a record for reset, where the script unpacks one tar. Importing images one by one does not
 show: the script imports one archive. And the script starts flanneld before nodes have their subnets, which mostly come within its first second; where they do not, it ends
 and starts again. Slipway waits for them.
@@ -182,7 +185,7 @@ What looks like a saving and was left alone; the figures are of a Xeon without i
 - Lighter compression on fast links. Four binaries of Kubernetes 1.37.3, 396 MB, are 99 MB with \`zstd -3\`, and an EPYC undoes that in 0.42 processor seconds. \`zstd -1\`
   saves 0.02 of them for 10 MB more, \`zstd --fast=1\` 0.09 for 24, lz4 0.13 for 59; sshd and the digest alone take 0.004 for each MB there, which is 0.04, 0.10 and 0.24.
 - One import for all images. It would spare three hosts 0.12 processor seconds of an EPYC together, and have each kubelet, which needs only \`pause\`, wait for the bytes of CoreDNS.
-- One read of an archive for all hosts. Reading takes less than 0.1 processor seconds of an install, from the kernel's cache; the slowest host would set the pace of all.
+- One read of an archive for all hosts. Reading takes 0.1 to 0.2 processor seconds of an install, from the kernel's cache; the slowest host would set the pace of all.
 - Larger pieces of an archive. With 256 KiB for 128 and eight hosts at a time, pieces outlive the young generation of V8, and sending takes Node.js nearly three
   times the processor time.
 
