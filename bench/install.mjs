@@ -121,7 +121,7 @@ try {
   const rows = [];
   for (let round = 1; round <= rounds; round++) {
     const row = {};
-    // What ran before counts: a virtual machine may have given back memory meanwhile, and touches that anew at many times the cost.
+    // In both orders, so that none always finds the machine as the same other one has left it.
     for (const way of round % 2 === 1 ? chosen : chosen.toReversed()) {
       console.log(`round ${round}, ${way}:`);
       row[way] = await ways[way]();

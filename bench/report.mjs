@@ -185,7 +185,7 @@ What looks like a saving and was left alone; the figures are of a Xeon without i
 - Lighter compression on fast links. Four binaries of Kubernetes 1.37.3, 396 MB, are 99 MB with \`zstd -3\`, and an EPYC undoes that in 0.42 processor seconds. \`zstd -1\`
   saves 0.02 of them for 10 MB more, \`zstd --fast=1\` 0.09 for 24, lz4 0.13 for 59; sshd and the digest alone take 0.004 for each MB there, which is 0.04, 0.10 and 0.24.
 - One import for all images. It would spare three hosts 0.12 processor seconds of an EPYC together, and have each kubelet, which needs only \`pause\`, wait for the bytes of CoreDNS.
-- One read of an archive for all hosts. Reading takes 0.1 to 0.2 processor seconds of an install, from the kernel's cache; the slowest host would set the pace of all.
+- One read of an archive for all hosts. Reading 600 MB from the kernel's cache takes an EPYC with shared cores 0.2 to 0.3 processor seconds, and an install sends 480; the slowest host would set the pace of all.
 - Larger pieces of an archive. With 256 KiB for 128 and eight hosts at a time, pieces outlive the young generation of V8, and sending takes Node.js nearly three
   times the processor time.
 

@@ -77,6 +77,7 @@ export const kubeApiserver: Component = {
     const address = nodeAddress(host);
     const isAddress = (name: string): boolean => /^[\d.]+$/.test(name);
     const names = apiNames(cluster);
+    const superAdmin = clientCertificate({ name: 'super-admin', user: 'slipway-super-admin', groups: [superAdmins] });
     return {
       // etcdctl, where etcd itself is elsewhere.
       artefacts: ['kube-apiserver', 'kubectl', ...(isEtcdMember(host) ? [] : ['etcd'])],
@@ -124,7 +125,7 @@ export const kubeApiserver: Component = {
           path: UNTIL_READY,
           from: {
             template: 'kube-apiserver/until-ready.sh.hbs',
-            data: { kubectl: KUBECTL, port: API_PORT, identity: `${PKI}/super-admin` },
+            data: { kubectl: KUBECTL, port: API_PORT, certificate: superAdmin.certificatePath, key: superAdmin.keyPath },
           },
           mode: '0700',
           reloaded: true,
@@ -170,7 +171,7 @@ export const kubeApiserver: Component = {
         clientCertificate({ name: 'apiserver-kubelet-client', user: 'kube-apiserver-kubelet-client' }),
         // For people, and revocable; the other is for us and for the day when the bindings are broken.
         clientCertificate({ name: 'admin', user: 'slipway-admin', groups: [clusterAdmins] }),
-        clientCertificate({ name: 'super-admin', user: 'slipway-super-admin', groups: [superAdmins] }),
+        superAdmin,
         { ...clientCertificate({ name: 'front-proxy-client', user: 'front-proxy-client' }), authority: 'front-proxy' },
         { ...clientCertificate({ name: 'apiserver-etcd-client', user: 'kube-apiserver' }), authority: 'etcd-client' },
       ],

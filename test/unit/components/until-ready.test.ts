@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
 import { loadTemplates } from '../../../src/verbs/open/templates.ts';
 
-const SCRIPT = loadTemplates()('kube-apiserver/until-ready.sh.hbs', { kubectl: 'kubectl', port: 6443, identity: 'identity' });
+const SCRIPT = loadTemplates()('kube-apiserver/until-ready.sh.hbs', { kubectl: 'kubectl', port: 6443, certificate: 'a.crt', key: 'a.key' });
 
 /** At each look, the status that openssl gets and whether kubectl succeeds. What the script did; `goes on` after the last look. */
 async function course(looks: readonly string[]): Promise<string[]> {
