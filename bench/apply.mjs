@@ -13,14 +13,16 @@ import { megabytes, rounded } from './results.mjs';
 export async function slipway(lab, { name, verb = ['apply'], done, node }) {
   const file = join(lab.work, `${name}.ndjson`);
   writeFileSync(file, '');
-  const nodeSeen = node && untilNodeIsReady(lab, node);
+  const dnsWatch = await lab.standBy(lab.addresses[0], UNTIL_DNS_IS_READY);
+  const nodeSeen = node && seen(await lab.standBy(lab.addresses[0], untilNodeIsReady(node)));
   const began = Date.now();
   const watching = done && whenWritten(file, '"stage":"verify"', done);
   let dnsSeen;
-  const watchingDns = whenWritten(file, DNS_APPLIED, () => (dnsSeen = untilDnsIsReady(lab)));
+  const watchingDns = whenWritten(file, DNS_APPLIED, () => (dnsSeen = seen(dnsWatch)));
   const run = await measured([...lab.slipway, ...verb, '-f', lab.clusterFile, '--yes', '--events', file], { name, cwd: lab.work });
   watching?.end();
   watchingDns.end();
+  dnsWatch.dismiss();
   await run.end();
   if (run.code !== 0) throw new Error(`slipway ${verb.join(' ')} ended with code ${run.code}:\n${run.output}`);
   const events = readFileSync(file, 'utf8')
@@ -59,17 +61,12 @@ function whenWritten(file, text, then) {
 const DNS_APPLIED = `"step.done","step":{"id":"${addonStep({ name: 'cp-1' }, 'coredns')}"`;
 
 /** Resolves with the moment, in ms, at which a watch on the control plane has ended well, as the scripts see things; with Infinity if it has not. */
-const seen = (lab, watch) =>
-  lab.ssh(lab.addresses[0], watch).then(
-    () => Date.now(),
-    () => Infinity,
-  );
+const seen = async (watch) => ((await watch.run()) ? Date.now() : Infinity);
 
-const untilDnsIsReady = (lab) =>
-  seen(lab, `${KUBECTL} -n kube-system wait deployment coredns '--for=jsonpath={.status.readyReplicas}=2' --timeout=60s`);
+const UNTIL_DNS_IS_READY = `${KUBECTL} -n kube-system wait deployment coredns '--for=jsonpath={.status.readyReplicas}=2' --timeout=60s`;
 
-const untilNodeIsReady = (lab, node) =>
-  seen(lab, ['create', 'condition=Ready'].map((what) => `${KUBECTL} wait node ${node} --for=${what} --timeout=60s`).join(' && '));
+const untilNodeIsReady = (node) =>
+  ['create', 'condition=Ready'].map((what) => `${KUBECTL} wait node ${node} --for=${what} --timeout=60s`).join(' && ');
 
 /**
  * When the last node and the last pod of CoreDNS were Ready for certain, in ms: a verify that has seen it comes later. The API server notes whole

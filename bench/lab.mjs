@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,6 +13,8 @@ export async function benchLab(name, flags = []) {
   const directory = join(work, 'lab');
   const quiet = $({ cwd: work, quiet: true });
   const slipway = [process.execPath, join(root, 'bin/slipway.js')];
+  const files = ['-i', join(directory, 'id_ed25519'), '-o', `UserKnownHostsFile=${join(directory, 'known_hosts.straight')}`];
+  const ssh = (address, command) => quiet`ssh -F none ${files} -l root ${address} ${command}`;
   return {
     work,
     directory,
@@ -33,9 +36,23 @@ export async function benchLab(name, flags = []) {
     },
     /** What a command prints on a host, as root. */
     async ssh(address, command) {
-      const files = ['-i', join(directory, 'id_ed25519'), '-o', `UserKnownHostsFile=${join(directory, 'known_hosts.straight')}`];
-      const { stdout } = await quiet`ssh -F none ${files} -l root ${address} ${command}`;
+      const { stdout } = await ssh(address, command);
       return stdout;
+    },
+    /**
+     * Resolves when a command stands ready on a host, so that logging in is no part of what is measured. `run()` resolves with whether it has ended well;
+     * after `dismiss()` it is not run any more.
+     */
+    async standBy(address, command) {
+      const waiting = ssh(address, `echo; read -r line && { ${command}; }`).stdio('pipe').nothrow();
+      await Promise.race([once(waiting.stdout, 'data'), waiting]);
+      return {
+        async run() {
+          waiting.stdin.end('\n');
+          return (await waiting).exitCode === 0;
+        },
+        dismiss: () => void waiting.stdin.end(),
+      };
     },
     /** Takes the lab away, and a snapshot of its name. Nothing can be run afterwards: its directory is gone. */
     async end() {
