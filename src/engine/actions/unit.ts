@@ -18,6 +18,7 @@ export const unit: Kind<UnitAction> = {
   },
   functions: () => scriptOf('engine/unit'),
   shell: ({ name, path, digest, running = true, creates = [], clients = [] }) =>
+    sh`claim ${creates}\n` +
     creates.map((made) => sh`own ${made}\n`).join('') +
     sh`s_unit ${name} ${path} ${clients}\n` +
     (running ? sh`s_restart ${name} ${digest} ${clients}\n` : ''),

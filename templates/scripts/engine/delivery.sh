@@ -25,7 +25,7 @@ s_gzip() { nice gzip -dc "$1"; }
 
 s_receive() {
   s_place=$OPT/$4/$5 s_incoming=$INCOMING/$4-$5 s_checked=''
-  own "$s_place"; mkdir -p "$s_incoming"
+  own "$s_place"; mkdir -p "$s_incoming/new"
   s_obtain "$1" "$7" "$6" "$s_incoming/.archive" || { rm -rf "$s_incoming"; wait; s_end "$1" 1 "$2" "$3"; }
   wait
   {
@@ -42,7 +42,6 @@ s_unpack() {
     exit 1
   }
   s_share .archive "$7"
-  mkdir new
   if [ $# -gt 9 ]; then
     "s_$9" .archive >"new/${10}"
     echo "${12}  ${10}" >new/SHA256SUMS

@@ -62,10 +62,21 @@ vacate() {
   echo "$1 is a directory: move it away"
   return 1
 }
+s_is_noted() {
+  [ ! -f "$1" ] || while IFS= read -r s_noted; do case $s_noted in "$2" | "$2"[=\ ]*) return 0 ;; esac; done <"$1"
+  return 1
+}
+# Wherever systemd reads units of the system from, those that it generates too: systemd.unit(5), Unit File Load Path.
+s_has_unit_file() {
+  for s_at in /etc/systemd/*/"$1" /run/systemd/*/"$1" /usr/local/lib/systemd/*/"$1" /usr/lib/systemd/*/"$1" /lib/systemd/*/"$1"; do
+    [ ! -e "$s_at" ] && [ ! -L "$s_at" ] || return 0
+  done
+  return 1
+}
 note() {
   s_f=$VAR/before/$1; s_e=$2
-  grep -qs -e "^${s_e%%=*}[= ]" -e "^${s_e%%=*}$" "$s_f" && return 0
-  if [ "$1" = units ]; then
+  ! s_is_noted "$s_f" "${s_e%%=*}" || return 0
+  if [ "$1" = units ] && s_has_unit_file "$2"; then
     s_was=$(systemctl is-enabled "$2" 2>/dev/null) || :
     # What has no file cannot be started again.
     case $s_was in '' | not-found) ;; *) s_e="$s_e $s_was $(systemctl is-active "$2" 2>/dev/null)" || : ;; esac

@@ -55,7 +55,10 @@ async function run(
     { run: as, token: 'tok', bytes: async (ref) => (kept ? Buffer.from(`bytes of ${ref}`) : undefined) },
   );
   const input = batch.stdin as Buffer;
-  const script = batch.script.replaceAll(RUN, join(root, 'run')).replaceAll(VAR, join(root, 'var'));
+  const script = batch.script
+    .replaceAll(RUN, join(root, 'run'))
+    .replaceAll(VAR, join(root, 'var'))
+    .replaceAll('/run/systemd/', join(root, 'systemd/'));
   const { stdout, status } = spawnSync(shell, ['-c', script], {
     input: input.subarray(0, input.length - lost),
     encoding: 'utf8',
@@ -172,6 +175,21 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
       'a b theirs systemd/system/x.service / a systemd theirs',
     ]);
     expect(readFileSync(join(root, 'var/before/files', root, 'etc/theirs'), 'utf8')).toBe('theirs');
+  });
+
+  test('notes a fact of before once, and takes no other for it that begins alike', async () => {
+    const notes = ['a.b_c=1', 'a.b=2', 'a.b=3', 'a.b.c=4', 'd', 'd'].map((entry) => sh`note sysctls ${entry}`);
+    await run([{ kind: 'script', script: notes.join('\n') }]);
+    expect(readFileSync(join(root, 'var/before/sysctls'), 'utf8')).toBe('a.b_c=1\na.b=2\na.b.c=4\nd\n');
+  });
+
+  test('notes how a unit was that has a file, and asks systemd about no other', async () => {
+    const systemctl = 'case $1 in is-enabled) echo enabled ;; is-active) echo active ;; esac';
+    writeFileSync(join(root, 'bin/systemctl'), `#!/bin/sh\n${systemctl}`, { mode: 0o755 });
+    mkdirSync(join(root, 'systemd/generator.late'), { recursive: true });
+    writeFileSync(join(root, 'systemd/generator.late/theirs.service'), '');
+    await run([{ kind: 'script', script: 'note units theirs.service; note units none.service; note units theirs.service' }]);
+    expect(readFileSync(join(root, 'var/before/units'), 'utf8')).toBe('theirs.service enabled active\nnone.service\n');
   });
 
   test('leaves no part of a path for reset to remove, when the disk takes only that', async () => {

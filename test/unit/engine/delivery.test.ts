@@ -179,9 +179,16 @@ describe('of several archives in one stream', () => {
     for (const name of NAMES) expect(sha256Of(readFileSync(join(host.root, 'opt', name, '1', name)))).toBe(sha256Of(bytesOf(name)));
   });
 
+  test('all places are on the disk for reset before the first is made, with one flush', async () => {
+    const seen = join(root, 'seen');
+    const host = await deliverAll(`sync() { [ "$1" != "$VAR/owned" ] || echo "flushed with [$(ls "$OPT" 2>/dev/null)]" >>${seen}; }\n`);
+    expect(readFileSync(seen, 'utf8')).toBe('flushed with []\n');
+    expect(readFileSync(join(host.root, 'var/owned'), 'utf8')).toBe(NAMES.map((name) => `${host.root}/opt/${name}/1\n`).join(''));
+  });
+
   test('none is unpacked before those ahead of it are in their places', async () => {
     const seen = join(root, 'seen');
-    await deliverAll(`mkdir() { [ "$1" != new ] || echo $(ls "$OPT") >>${seen}; command mkdir "$@"; }\n`);
+    await deliverAll(`cd() { echo $(ls "$OPT") >>${seen}; command cd "$@"; }\n`);
     expect(readFileSync(seen, 'utf8')).toBe('\nfirst\nfirst second\n');
   });
 });
