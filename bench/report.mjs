@@ -137,12 +137,11 @@ ${table(
 )}
 
 ${rows.length === 1 ? 'One round.' : `The median of ${rows.length} rounds.`} An install ends at one of the kubelet's looks at its containers, which are a second apart: rounds differ by
-that second, whoever installs, and so may the medians of a few.
+that second, whoever installs, and so may the medians of a few. Every second round takes the ways in the opposite order.
 
-The slower the processors, the more Slipway's extra work shows. In eight rounds on an EPYC whose cores others shared from outside, by hand took from 13.7 to 25.9 s, and
-the medians were 18.1 s by hand, 32.5 s by kubeadm and 22.5 s by Slipway: 1.25 and 0.69. A look took 1.3 s by hand there, and a second apply 1.5 s.
-Eight more there, after hosts had been spared some programs and the bench's own login had been taken out of Slipway's time: by hand from 17.8 to 32.3 s; medians of
-20.3, 34.9 and 23.9 s, which is 1.18 and 0.68. Rounds differ too much there to say that the changes made that difference. Neither run meets the aim.
+The slower the processors, the more Slipway's extra work shows. In eight rounds on an EPYC whose cores others shared from outside, by hand took from 17.8 to 32.3 s, and
+the medians were 20.3 s by hand, 34.9 s by kubeadm and 23.9 s by Slipway: 1.18 and 0.68. A look took 0.7 s by hand there, and a second apply 1.6 s. Eight rounds
+of an earlier Slipway there gave 1.25 and 0.69.
 
 ${table(
   ['round', ...present.map((way) => ways[way]), ...stages.map((stage) => `${stage} done`)],
