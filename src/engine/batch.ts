@@ -120,9 +120,8 @@ export function deliveryBatch(
 ): Batch {
   const { giversAuthority } = options;
   let text = prelude(options, false) + obtaining(giversAuthority) + scriptOf('engine/delivery', { OPT, INCOMING });
-  const claim = sh`claim ${deliveries.map(({ name, version }) => `${OPT}/${name}/${version}`)}\n`;
   for (const [index, step] of steps.entries()) {
-    text += sh`\ns_begin ${index} ${step.id}\n` + (index === 0 ? claim : '');
+    text += sh`\ns_begin ${index} ${step.id}\n` + claiming(steps, index);
     text += receive(deliveries[index]!, [index, step.id, wantedDigest(step)]);
   }
   text += '\nwait\n';

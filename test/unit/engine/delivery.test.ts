@@ -162,7 +162,11 @@ describe('of several archives in one stream', () => {
       const bytes = readFileSync(path);
       return { ...artefact, name, path, size: bytes.length, sha256: sha256Of(bytes), compression: 'zstd' } as const;
     });
-    const steps = NAMES.map((name) => ({ ...step, id: stepId('h', 'deliver', name) }));
+    const steps = NAMES.map((name) => ({
+      ...step,
+      id: stepId('h', 'deliver', name),
+      action: { kind: 'artefact' as const, ...artefact, name },
+    }));
     const { script, stdin } = deliveryBatch(steps, archives, { run: 'r', token: 't', bytes: async () => undefined, onSent: () => {} });
     const host = shellHost('h', { root, run: 'r', bin: join(root, 'bin') });
     await host.run(ahead + script, { stdin });
