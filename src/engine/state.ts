@@ -106,6 +106,8 @@ const WANTS = '/etc/systemd/system/multi-user.target.wants';
 
 /** Where deliveries live on a host. */
 export const OPT = '/opt/slipway';
+/** Where the files of one artefact are on a host; delivery.sh puts them there. */
+export const deliveredAt = ({ name, version }: { name: string; version: string }): string => `${OPT}/${name}/${version}`;
 /** What has arrived but is not complete. */
 export const INCOMING = `${OPT}/.incoming`;
 /** Where a host keeps what it gives to others, as long as the run wants it to: archives by their digests. */

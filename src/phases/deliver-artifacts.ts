@@ -12,7 +12,7 @@ import { kubelet } from '../components/kubelet.ts';
 import { controlPlanes, isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import { OPT } from '../engine/state.ts';
+import { deliveredAt, OPT } from '../engine/state.ts';
 import { OPERATOR, type Desired, type StepId } from '../engine/step.ts';
 import { osModule } from '../facts/os/index.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
@@ -47,7 +47,7 @@ export const deliverArtifacts: Phase<Context> = {
             provides,
             install: fromBundle
               ? fromBundle(names, {
-                  directory: `${OPT}/${bundled.name}/${bundled.version}`,
+                  directory: deliveredAt(bundled),
                   wanted: uses.map((use) => system.packageNames[use.name]),
                 })
               : system.installCommand(names, { refresh: false, archives: OPT }),

@@ -11,7 +11,7 @@ import type { Host } from '../config/cluster.ts';
 import { reasonFor } from '../engine/actions/index.ts';
 import type { Phase } from '../engine/phase.ts';
 import { digestOfWish } from '../engine/plan.ts';
-import { OPT } from '../engine/state.ts';
+import { deliveredAt } from '../engine/state.ts';
 import { stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { artefactVersion } from './deliver-artifacts.ts';
@@ -114,7 +114,7 @@ function importImage(context: Context, host: Host, name: string): Desired {
 s_ctr() { ${CTR} "$@"; }
 s_there=$(s_ctr images ls -q) || :
 if echo "$s_there" | grep -qxF ${quote(reference)}; then s_ctr images label ${quote(reference)} ${PIN}=pinned
-else s_ctr images import --local --sync-fs --digests=false --label ${PIN}=pinned ${quote(`${OPT}/${name}/${version}/${name}.tar`)}; fi
+else s_ctr images import --local --sync-fs --digests=false --label ${PIN}=pinned ${quote(`${deliveredAt({ name, version })}/${name}.tar`)}; fi
 s_ctr images tag --local --force ${quote(reference)} ${quote(keptImage(name))}
 s_others=$(echo "$s_there" | grep -F ${quote(reference.slice(0, reference.lastIndexOf(':') + 1))} | grep -vxF ${quote(reference)}) || exit 0
 ${pinned('s_ctr')} | grep -xF "$s_others" | while read -r s_i; do s_ctr images label "$s_i" ${PIN}=; done`,

@@ -1,5 +1,5 @@
 import { sh, type Shell } from '../../base/quote.ts';
-import { OPT } from '../state.ts';
+import { deliveredAt } from '../state.ts';
 import type { ArtefactAction } from '../step.ts';
 import type { Kind } from './action.ts';
 
@@ -11,7 +11,7 @@ export const artefact: Kind<ArtefactAction> = {
     if (found === undefined) return 'missing or changed';
     return found === digest ? undefined : 'not the locked content';
   },
-  claims: ({ name, version }) => [`${OPT}/${name}/${version}`],
+  claims: (action) => [deliveredAt(action)],
   shell: () => {
     throw new Error('artefacts are received by a script of their own');
   },

@@ -9,10 +9,10 @@ import { kubeProxy, PROXY_METRICS_PORT } from '../../components/kube-proxy.ts';
 import { kubelet, KUBELET_IDENTITY, KUBELET_KUBECONFIG } from '../../components/kubelet.ts';
 import { BIN, isControlPlane, leasesInEtcd } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
-import { KEPT, OPT } from '../../engine/state.ts';
+import { deliveredAt, KEPT } from '../../engine/state.ts';
 import type { Desired } from '../../engine/step.ts';
 import type { Context } from '../context/context.ts';
-import { artefactVersion } from '../deliver-artifacts.ts';
+import { artefactOf, artefactVersion } from '../deliver-artifacts.ts';
 import { untilDone } from '../steps/manifests.ts';
 import { hasTurn, nodeChange, restartedInTurn } from './batches.ts';
 import { RESTARTS, running, type Trial } from './turn.ts';
@@ -110,7 +110,7 @@ const PODS = `{{range .items}}{{$o := .metadata}}{{if not $o.deletionTimestamp}}
 
 /** A shell function `s_seen`: what the API says of the node. A kubelet that has renewed its certificate has the current one in a place of its own. */
 function asking(context: Context, host: Host): string {
-  return `s_kubectl=${quote(`${OPT}/${KUBECTL}/${artefactVersion(context, host, KUBECTL)}/kubectl`)}
+  return `s_kubectl=${quote(`${deliveredAt(artefactOf(context, host, KUBECTL))}/kubectl`)}
 s_api() {
   [ ! -e ${KUBELET_IDENTITY} ] || set -- --client-certificate=${KUBELET_IDENTITY} --client-key=${KUBELET_IDENTITY} "$@"
   $s_kubectl --kubeconfig=${KUBELET_KUBECONFIG} --cache-dir=/run/slipway/kubectl --request-timeout=10s "$@" </dev/null

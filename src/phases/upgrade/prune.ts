@@ -5,7 +5,7 @@ import { CTR } from '../../components/containerd.ts';
 import { ARTEFACT_NAMES } from '../../config/artefact-names.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
-import { OPT } from '../../engine/state.ts';
+import { deliveredAt } from '../../engine/state.ts';
 import { stepId, type Desired } from '../../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { artefactVersion } from '../deliver-artifacts.ts';
@@ -31,7 +31,7 @@ export const prune: Phase<Context> = {
           action: {
             kind: 'script',
             script: [
-              sh`rm -rf ${old.map(({ name, version }) => `${OPT}/${name}/${version}`)}`,
+              sh`rm -rf ${old.map(deliveredAt)}`,
               // Whoever runs such an image goes on with it: only its name goes.
               ...(images.length === 0 ? [] : [`${CTR} images rm ${sh`${images}`}`]),
             ].join('\n'),
