@@ -136,8 +136,9 @@ ${table(
   }),
 )}
 
-${rows.length === 1 ? 'One round.' : `The median of ${rows.length} rounds.`} An install ends at one of the kubelet's looks at its containers, which are a second apart: rounds differ by
-that second, whoever installs, and so may the medians of a few. Every second round takes the ways in the opposite order.
+${rows.length === 1 ? 'One round.' : `The median of ${rows.length} rounds.`} An install ends when the kubelet asks CoreDNS once more whether that is ready: it asks first as the container
+starts, which is too early, and again up to a second later. Rounds differ by that second, whoever installs, and so may the medians of a few. Every second round takes
+the ways in the opposite order.
 
 The slower the processors, the more Slipway's extra work shows. In eight rounds on an EPYC whose cores others shared from outside, by hand took from 17.8 to 32.3 s, and
 the medians were 20.3 s by hand, 34.9 s by kubeadm and 23.9 s by Slipway: 1.18 and 0.68. A look took 0.7 s by hand there, and a second apply 1.6 s. Eight rounds
@@ -189,6 +190,9 @@ What looks like a saving and was left alone; the figures are of a Xeon without i
 - One read of an archive for all hosts. Reading 600 MB from the kernel's cache takes an EPYC with shared cores 0.2 to 0.3 processor seconds, and an install sends 480; the slowest host would set the pace of all.
 - Larger pieces of an archive. With 256 KiB for 128 and eight hosts at a time, pieces outlive the young generation of V8, and sending takes Node.js nearly three
   times the processor time.
+- A startup probe for CoreDNS, so that the kubelet's first question does not come too early. The answer then waits for one more look of the kubelet: on an EPYC with shared
+  cores the pods were ready 1.8 s after their sandboxes were asked for, and 1.4 s without it (medians of six installs each).
+- No flush of the binaries, which the script does without. Thirteen installs on that EPYC, six of them without, showed no difference; and a loss of power would leave half a program.
 
 ${table(
   ['operator’s process', 'processor', 'memory'],
