@@ -192,7 +192,8 @@ What looks like a saving and was left alone; the figures are of a Xeon without i
   times the processor time.
 - A startup probe for CoreDNS, so that the kubelet's first question does not come too early. The answer then waits for one more look of the kubelet: on an EPYC with shared
   cores the pods were ready 1.8 s after their sandboxes were asked for, and 1.4 s without it (medians of six installs each).
-- No flush of the binaries, which the script does without. Thirteen installs on that EPYC, six of them without, showed no difference; and a loss of power would leave half a program.
+- No flush of the binaries, which the script does without. Thirteen installs on that EPYC, six of them without, showed no difference; they took from 19 to 29 s, so that a
+  small one would not show. And a loss of power would leave half a program.
 
 ${table(
   ['operator’s process', 'processor', 'memory'],
