@@ -16,7 +16,8 @@ s_follow_start() {
 s_wait() {
   s_seconds=$1 s_most=$2; shift 2
   s_often='it ends again and again'
-  s_before=$(s_restarts "$@")
+  # A count is work for systemd, and most waits are over within two seconds: the first one comes then, unless a change may have to be put back.
+  s_before=${s_change:+$(s_restarts "$@")}
   s_tick
   s_end=$((s_clock + s_seconds * 100)) s_counted=$s_clock
   until s_out=$(exec 2>&1 </dev/null; s_condition); do
@@ -26,7 +27,8 @@ s_wait() {
     [ "$s_clock" -lt "$s_end" ] || s_why="still not so after $s_seconds s"
     if [ $((s_clock - s_counted)) -ge 200 ]; then
       s_counted=$s_clock
-      [ $(($(s_restarts "$@") - s_before)) -lt "$s_most" ] || s_why=$s_often
+      s_count=$(s_restarts "$@")
+      [ $((s_count - ${s_before:=$s_count})) -lt "$s_most" ] || s_why=$s_often
     fi
     if [ -n "$s_why" ]; then
       printf '%s\n' "$s_out" "$s_why"

@@ -326,4 +326,30 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
     expect(outcomes(reports)).toEqual(['started 0', 'done 0']);
     expect(readFileSync(calls, 'utf8')).toBe(expected);
   });
+
+  /** Has a unit with 40 restarts of old, and `more` each time that systemd is asked. Gives the file that has a line for each of those times. */
+  function restarting(more: number): string {
+    const counts = join(root, 'counts');
+    const systemctl = `case $2 in -p) echo >>${counts}; echo NRestarts=$((40 + ${more} * $(wc -l <${counts}))) ;; esac`;
+    writeFileSync(join(root, 'bin/systemctl'), `#!/bin/sh\n${systemctl}`, { mode: 0o755 });
+    return counts;
+  }
+  const waitFor = (condition: string): Action => ({ kind: 'wait', condition, timeoutSeconds: 20, units: ['a.service'], restarts: 12 });
+
+  test('counts no restarts for what is so already', async () => {
+    const counts = restarting(0);
+    expect(outcomes((await run([waitFor('true')], { shell })).reports)).toEqual(['started 0', 'done 0']);
+    expect(existsSync(counts)).toBe(false);
+  });
+
+  test('does not hold restarts of old against a unit', async () => {
+    const counts = restarting(0);
+    const { reports } = await run([waitFor(`[ "$(wc -l <${counts})" = 2 ]`)], { shell });
+    expect(outcomes(reports)).toEqual(['started 0', 'done 0']);
+  });
+
+  test('gives up on one that goes on ending', async () => {
+    restarting(12);
+    expect((await run([waitFor('false')], { shell })).reports).toContainEqual({ kind: 'output', text: 'it ends again and again' });
+  });
 });

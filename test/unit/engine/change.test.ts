@@ -34,6 +34,7 @@ const owner = `${process.getuid!()}:${process.getgid!()}`;
 /** Says that the unit is loaded and runs as process 1, and writes down what it is told to do. */
 const SYSTEMCTL = `#!/bin/sh
 [ "$3" != InvocationID ] || { echo "InvocationID=$(cat ROOT/starts/"$4" 2>/dev/null)"; exit; }
+[ "$3" != NRestarts ] || : >ROOT/counted
 case $1 in
 is-active) [ "$2" = --quiet ] || cat ROOT/states/"$2" 2>/dev/null || echo active ;;
 show) printf 'LoadState=loaded\\nNeedDaemonReload=no\\nFragmentPath=\\nActiveState=active\\nMainPID=%s\\n' "$(cat ROOT/pid 2>/dev/null || echo 1)" ;;
@@ -121,6 +122,11 @@ const recorded = (id: string): string =>
     .split(' ')[0]!;
 
 describe('a change', () => {
+  test('counts restarts from before the first look of its gate', async () => {
+    await play(change('good too', gate(`[ -e ${join(root, 'counted')} ]`)));
+    expect(now()).toEqual(AFTER);
+  });
+
   test('is one script, and stays when it serves', async () => {
     const outcome = await play(change('good too'));
     expect([outcome.failures, outcome.done, host.stats.roundTrips]).toEqual([[], 5, 1]);
