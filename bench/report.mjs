@@ -142,7 +142,8 @@ the ways in the opposite order.
 
 The slower the processors, the more Slipway's extra work shows. In eight rounds on an EPYC whose cores others shared from outside, by hand took from 17.8 to 32.3 s, and
 the medians were 20.3 s by hand, 34.9 s by kubeadm and 23.9 s by Slipway: 1.18 and 0.68. A look took 0.7 s by hand there, and a second apply 1.6 s. Eight rounds
-of an earlier Slipway there gave 1.25 and 0.69.
+of an earlier Slipway there gave 1.25 and 0.69. Eight of a later one, with the cores slower still, gave 1.22 and 0.74: 26.0 s by hand (from 23.0 to 33.8), 42.9 s by
+kubeadm, 31.7 s by Slipway, and 2.4 s for a second apply.
 
 ${table(
   ['round', ...present.map((way) => ways[way]), ...stages.map((stage) => `${stage} done`)],
