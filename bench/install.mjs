@@ -118,6 +118,8 @@ until grep -qs -e --${FLAG.name}= $(pgrep -x kube-apiserver | sed 's|.*|/proc/&/
 
 const what = { install: 'install', join: 'one worker more', flag: 'one flag', again: 'a look' };
 try {
+  // As the scripts have `--prepare`.
+  if (chosen.includes('slipway')) await lab.warmUp();
   const rows = [];
   for (let round = 1; round <= rounds; round++) {
     const row = {};

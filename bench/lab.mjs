@@ -34,6 +34,11 @@ export async function benchLab(name, flags = []) {
       this.addresses = [...text.matchAll(/address: ([\d.]+)/g)].map((match) => match[1]);
       return this.addresses;
     },
+    /** An install that does not count: the first on a machine packs the archives, which later ones find in the cache. */
+    async warmUp() {
+      await this.fresh();
+      await quiet`${slipway} apply --yes -f ${this.clusterFile}`;
+    },
     /** What a command prints on a host, as root. */
     async ssh(address, command) {
       const { stdout } = await ssh(address, command);

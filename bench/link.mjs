@@ -65,6 +65,7 @@ async function both(name) {
 const used = ({ bytesSent, deliverSeconds }) => rounded((bytesSent * 8) / deliverSeconds / (link.mbitPerSecond * 1e6));
 
 try {
+  await lab.warmUp();
   await lab.fresh();
   const straight = await both('straight');
   await lab.fresh();

@@ -140,6 +140,10 @@ ${rows.length === 1 ? 'One round.' : `The median of ${rows.length} rounds.`} An 
 starts, which is too early, and again up to a second later. Rounds differ by that second, whoever installs, and so may the medians of a few. Every second round takes
 the ways in the opposite order.
 
+The twelve rounds of 2027-01-06 say less than their number promises. In the first, Slipway still had to pack its archives, which the scripts do before their clocks start;
+the bench has an install ahead of the rounds since. From the seventh on, all three ways grew slower, as they do when others share the cores. The five between give 11.0 s by
+hand, 26.4 s by kubeadm and 12.9 s by Slipway: 1.17 and 0.49. Eight quiet rounds of the day before gave 1.16 and 0.47. So the aim of 1.15 is not met.
+
 The slower the processors, the more Slipway's extra work shows. In eight rounds on an EPYC whose cores others shared from outside, by hand took from 17.8 to 32.3 s, and
 the medians were 20.3 s by hand, 34.9 s by kubeadm and 23.9 s by Slipway: 1.18 and 0.68. A look took 0.7 s by hand there, and a second apply 1.6 s. Eight rounds
 of an earlier Slipway there gave 1.25 and 0.69. Eight of a later one, with the cores slower still, gave 1.22 and 0.74: 26.0 s by hand (from 23.0 to 33.8), 42.9 s by
