@@ -106,6 +106,24 @@ function stoppedNote(rows, limitSeconds) {
 const ways = { hand: 'by hand', kubeadm: 'kubeadm', slipway: 'Slipway' };
 const asked = { install: 'install', join: 'one more worker', flag: 'one flag', again: 'a look' };
 
+/** Written by hand: whether others shared a machine's cores is nothing that the bench can tell. */
+const acrossRuns = `### From run to run
+
+The medians of five runs in January 2027, on two cores of an EPYC. Slipway differed between them by an estimated hundredth of its work.
+
+| rounds | the cores | by hand | kubeadm | Slipway | of by hand | of kubeadm |
+| --- | --- | --- | --- | --- | --- | --- |
+| 8 | quiet | 12.4 s | 31.0 s | 14.4 s | 1.16 | 0.47 |
+| 8 | shared from outside | 20.3 s | 34.9 s | 23.9 s | 1.18 | 0.68 |
+| 8 | shared from outside | 26.0 s | 42.9 s | 31.7 s | 1.22 | 0.74 |
+| 12 | quiet for six rounds | 12.4 s | 29.0 s | 15.3 s | 1.23 | 0.53 |
+| 5 | shared from outside | 23.1 s | 39.7 s | 25.6 s | 1.11 | 0.64 |
+
+So the aim of 1.15 is not met. The 1.11 is no progress: its rounds gave from 0.93 to 1.52, and Slipway's processor seconds were 1.17 of the script's. In the first of the
+twelve rounds Slipway still had to pack its archives, which the scripts do before their clocks start; the bench has an install ahead of the rounds since. The other five
+quiet ones give 1.17 and 0.49. On shared cores a second apply takes from 1.6 to 2.4 s.
+`;
+
 function install({ rows, ...described }) {
   const { runs } = rows.at(-1).slipway;
   // Not every run has measured all.
@@ -139,15 +157,6 @@ ${table(
 ${rows.length === 1 ? 'One round.' : `The median of ${rows.length} rounds.`} An install ends when the kubelet asks CoreDNS once more whether that is ready: it asks first as the container
 starts, which is too early, and again up to a second later. Rounds differ by that second, whoever installs, and so may the medians of a few. Every second round takes
 the ways in the opposite order.
-
-The twelve rounds of 2027-01-06 say less than their number promises. In the first, Slipway still had to pack its archives, which the scripts do before their clocks start;
-the bench has an install ahead of the rounds since. From the seventh on, all three ways grew slower, as they do when others share the cores. The five between give 11.0 s by
-hand, 26.4 s by kubeadm and 12.9 s by Slipway: 1.17 and 0.49. Eight quiet rounds of the day before gave 1.16 and 0.47. So the aim of 1.15 is not met.
-
-The slower the processors, the more Slipway's extra work shows. In eight rounds on an EPYC whose cores others shared from outside, by hand took from 17.8 to 32.3 s, and
-the medians were 20.3 s by hand, 34.9 s by kubeadm and 23.9 s by Slipway: 1.18 and 0.68. A look took 0.7 s by hand there, and a second apply 1.6 s. Eight rounds
-of an earlier Slipway there gave 1.25 and 0.69. Eight of a later one, with the cores slower still, gave 1.22 and 0.74: 26.0 s by hand (from 23.0 to 33.8), 42.9 s by
-kubeadm, 31.7 s by Slipway, and 2.4 s for a second apply.
 
 ${table(
   ['round', ...present.map((way) => ways[way]), ...stages.map((stage) => `${stage} done`)],
@@ -197,6 +206,7 @@ What looks like a saving and was left alone; the figures are of a Xeon without i
   times the processor time.
 - A startup probe for CoreDNS, so that the kubelet's first question does not come too early. The answer then waits for one more look of the kubelet: on an EPYC with shared
   cores the pods were ready 1.8 s after their sandboxes were asked for, and 1.4 s without it (medians of six installs each).
+- Starting flanneld with the kubelet, as the script does. On that EPYC each of four installs then had two or three restarts, and four that waited for the subnets had none.
 - No flush of the binaries, which the script does without. Thirteen installs on that EPYC, six of them without, showed no difference; they took from 19 to 29 s, so that a
   small one would not show. And a loss of power would leave half a program.
 
@@ -211,7 +221,8 @@ ${table(
 ${traffic(runs)}
 
 ${measuredOn(described)}
-`;
+
+${acrossRuns}`;
 }
 
 /** The steps without which a run would have ended earlier. */
