@@ -128,8 +128,8 @@ export async function startSshServer(options: SshServerOptions = {}): Promise<Ss
       children.delete(child);
       if (signal !== null) channel.exit(signal.replace('SIG', ''), false, '');
       else channel.exit(code ?? 255);
+      // That closes it too, behind what still waits for the window: close() would throw that away.
       channel.end();
-      channel.close();
     });
     channel.on('close', () => child.stdin.destroy());
   };
