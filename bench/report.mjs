@@ -207,6 +207,7 @@ What looks like a saving and was left alone; the figures are of a Xeon without i
 - A startup probe for CoreDNS, so that the kubelet's first question does not come too early. The answer then waits for one more look of the kubelet: on an EPYC with shared
   cores the pods were ready 1.8 s after their sandboxes were asked for, and 1.4 s without it (medians of six installs each).
 - Starting flanneld with the kubelet, as the script does. On that EPYC each of four installs then had two or three restarts, and four that waited for the subnets had none.
+- The bytes of kube-proxy once the API server is ready, and those of crictl last of all. Ten installs with that order and ten without, in turn, both had a median of 17.0 s on that EPYC.
 - No flush of the binaries, which the script does without. Thirteen installs on that EPYC, six of them without, showed no difference; they took from 19 to 29 s, so that a
   small one would not show. And a loss of power would leave half a program.
 

@@ -56,6 +56,9 @@ export const isUp = (unit: UnitActivity | undefined): boolean => unit?.active ==
 /** Whether the host has the unit. One that was masked, or whose file is gone, runs on and is needed as before. */
 export const isPresent = (unit: UnitActivity | undefined): boolean => unit?.loaded === true || isUp(unit);
 
+/** A unit is enabled with its first start. That systemd has loaded it says less: a run may have been interrupted when it had written the file. */
+export const wasStarted = (unit: UnitState | undefined): boolean => unit?.enabled === true;
+
 /** Whether systemd knows the unit, and it neither runs nor is on its way up or down. */
 export const isDown = (unit: UnitActivity | undefined): boolean => unit?.loaded === true && DOWN.includes(unit.active);
 

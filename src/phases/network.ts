@@ -1,5 +1,6 @@
 import { scriptOf } from '../base/scripts.ts';
 import type { Component } from '../components/component.ts';
+import { nodeImages } from '../components/declare.ts';
 import { etcdStore, flanneld } from '../components/flanneld.ts';
 import { kubeControllerManager } from '../components/kube-controller-manager.ts';
 import { kubeProxy, PROXY_UNIT } from '../components/kube-proxy.ts';
@@ -7,7 +8,7 @@ import { kubelet } from '../components/kubelet.ts';
 import { controlPlanes, isNode, KUBECTL, leasesInEtcd } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import { runsProgram } from '../engine/state.ts';
+import { runsProgram, wasStarted } from '../engine/state.ts';
 import { stepId, waiting, type Desired } from '../engine/step.ts';
 import { startedWithApi } from './steps/api-clients.ts';
 import { plannedHosts, type Context } from './context/context.ts';
@@ -15,6 +16,7 @@ import { install, installOn, stepsOf, type Installation } from './steps/install.
 import { observerOf } from './nodes.ts';
 import { rolledOut } from './rollout/index.ts';
 import { hasUnit, RESTARTS, untilRunning } from './rollout/turn.ts';
+import { onceImported } from './runtime.ts';
 import { apiStep, flannelStoreStep, kubeletUpStep, unitStep } from './steps/step-ids.ts';
 
 export const network: Phase<Context> = {
@@ -22,7 +24,10 @@ export const network: Phase<Context> = {
   title: 'Pod network and Services',
   summary: 'Starts flanneld and kube-proxy on every node; batch by batch where they serve already.',
   plan(context) {
-    const installations = install(context, flanneld, kubeProxy).map(onceStoreIsMade(context)).map(afterFirstKubelet(context));
+    const installations = install(context, flanneld, kubeProxy)
+      .map(onceStoreIsMade(context))
+      .map(afterFirstKubelet(context))
+      .map(readyWithImages(context));
     const steps = startedWithApi(context, installations).flatMap(rolledOut(context));
     const added = plannedHosts(context).filter((host) => isNewNode(context, host));
     const firstOf = (component: Component): Desired[] => {
@@ -54,6 +59,12 @@ function afterFirstKubelet(context: Context): (installation: Installation) => In
     if (start === undefined || !isNewNode(context, host)) return installation;
     return { ...installation, start: waiting(start, { after: [unitStep(host, kubelet)] }) };
   };
+}
+
+/** flanneld makes the node Ready, and so a place for any pod of ours that is pending. */
+function readyWithImages(context: Context): (installation: Installation) => Installation {
+  const awaiting = onceImported(context, nodeImages(context.cluster));
+  return (installation) => (installation.component === flanneld ? awaiting(installation) : installation);
 }
 
 const starts = ({ action }: Desired, unit: string): boolean => action.kind === 'unit' && action.name === unit;
@@ -88,9 +99,8 @@ const flanneldHasBegun = (context: Context, host: Host): Desired => ({
   onlyIfAny: [unitStep(host, flanneld)],
 });
 
-/** A unit is enabled with its first start. That systemd has loaded it says less: a run may have been interrupted when it had written the file. */
 const isFirstProxy = ({ states }: Context, step: Desired): boolean =>
-  starts(step, PROXY_UNIT) && states[step.host]?.units[PROXY_UNIT]?.enabled !== true;
+  starts(step, PROXY_UNIT) && !wasStarted(states[step.host]?.units[PROXY_UNIT]);
 
 /** For reset. They come with modules, of which the kubelet's own rules have loaded that for connections by now. */
 const noteSysctls = (start: Desired): Desired => ({

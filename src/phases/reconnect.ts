@@ -38,18 +38,22 @@ export const reconnect: Phase<Context> = {
 
 function stepsOn(context: Context, host: Host, observer: Host | undefined): Desired[] {
   const state = stateOf(context, host);
-  const { unit, socket } = containerdPlace(context.facts[host.name]!);
   const ofFlanneld = [...lostBy(state, FLANNELD, [CNI_CONFIG, SUBNET_FILE]), ...lostRoutes(context, host)];
-  // It watches the directory that was there when it started, wherever that has been moved.
-  const ofContainerd = [...lostBy(state, unit, [socket]), ...ofFlanneld.filter((path) => path === CNI_CONFIG)];
   const hasLoosePods = isUnrouted(context, host, BRIDGE) || loosePods(state.probes[LOOSE_PODS_PROBE.name]).length > 0;
   // flanneld does not come up without the API and its node, and with wireguard and udp its link is gone until then.
   const after = [...(observer ? [apiStep(observer)] : []), registerStep(host)];
   return [
-    ...restart(context, host, { component: containerd, lost: ofContainerd }),
+    ...restart(context, host, { component: containerd, lost: lostByContainerd(context, host) }),
     ...restart(context, host, { component: flanneld, lost: ofFlanneld, after }),
     ...(hasLoosePods ? [reconnectPods(host)] : []),
   ];
+}
+
+/** What it is restarted for. It watches the directory of CNI that was there when it started, wherever that has been moved. */
+export function lostByContainerd(context: Context, host: Host): string[] {
+  const state = stateOf(context, host);
+  const { unit, socket } = containerdPlace(context.facts[host.name]!);
+  return [...lostBy(state, unit, [socket]), ...lostBy(state, FLANNELD, [CNI_CONFIG])];
 }
 
 /** As a link is that was down for a moment, or whose routes a network manager has taken for stray ones. */

@@ -11,12 +11,14 @@ import type { Host } from '../config/cluster.ts';
 import { reasonFor } from '../engine/actions/index.ts';
 import type { Phase } from '../engine/phase.ts';
 import { digestOfWish } from '../engine/plan.ts';
-import { deliveredAt } from '../engine/state.ts';
+import { deliveredAt, wasStarted } from '../engine/state.ts';
 import { stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { artefactVersion } from './deliver-artifacts.ts';
+import { lostByContainerd } from './reconnect.ts';
 import { recordedOf } from './steps/drift.ts';
 import { install, installOn, stepsOf, type Installation } from './steps/install.ts';
+import { hasTurn } from './rollout/batches.ts';
 import { rolledOut } from './rollout/index.ts';
 import { deliveryStep, fileStep, remadeStep, unitStep } from './steps/step-ids.ts';
 
@@ -96,6 +98,17 @@ export function awaitedImages(context: Context, nodes: readonly Host[], images: 
       .map((name) => importImage(context, host, name))
       .flatMap(({ id, action }) => (reasonFor(action, stateOf(context, host)) === undefined ? [] : [id])),
   );
+}
+
+/** Has the first start of a node's daemon wait for these images. */
+export function onceImported(context: Context, images: readonly string[]): (installation: Installation) => Installation {
+  return (installation) => {
+    const { host, start } = installation;
+    if (start === undefined || wasStarted(stateOf(context, host).units[start.action.name])) return installation;
+    // Imports wait for a restart of the runtime, and that may wait for this daemon.
+    if (hasTurn(context, host) || lostByContainerd(context, host).length > 0) return installation;
+    return { ...installation, start: waiting(start, { after: awaitedImages(context, [host], images) }) };
+  };
 }
 
 function importImage(context: Context, host: Host, name: string): Desired {

@@ -9,7 +9,7 @@ import { declarations } from '../../../src/components/declare.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { addons } from '../../../src/phases/addons.ts';
 import { runtime } from '../../../src/phases/runtime.ts';
-import { contextOf, only, statesAfter } from './context.ts';
+import { contextOf, only, statesAfter, stuck } from './context.ts';
 import { installed } from './installed.ts';
 
 const ON = '  addons: { metricsServer: true }';
@@ -143,6 +143,36 @@ describe('what starts pods', () => {
 
   test('is a new kubelet too, which waits for the image that every pod begins with', () => {
     expect(awaited('w-1/kubelet/unit', contextOf())).toEqual(['w-1/runtime/image-pause']);
+  });
+
+  const images = (id: string, context: Context): string[] => awaited(id, context).filter((need) => need.includes('/runtime/'));
+
+  test.each(['cp-1', 'w-2'])('is flanneld, which makes %s Ready, and waits for all its images', (node) => {
+    expect(images(`${node}/flanneld/unit`, contextOf(ON)).toSorted()).toEqual(
+      ['coredns', 'metrics-server', 'pause'].map((name) => `${node}/runtime/image-${name}`),
+    );
+  });
+
+  /** Without images, and with these units written and never started. */
+  function interrupted(unstarted: readonly string[]): Context {
+    const { context, states } = installed(contextOf());
+    const state = states['w-1']!;
+    const units = { ...state.units };
+    for (const name of unstarted) units[name] = { ...units[name]!, enabled: false, active: 'inactive' };
+    return { ...context, states: { ...states, 'w-1': { ...state, units, probes: { ...state.probes, images: '' } } } };
+  }
+
+  test('waits as well after a run that was interrupted when the runtime was there', () => {
+    const context = interrupted(['kubelet.service', 'flanneld.service']);
+    expect(images('w-1/kubelet/unit', context)).toEqual(['w-1/runtime/image-pause']);
+    expect(images('w-1/flanneld/unit', context)).toContain('w-1/runtime/image-coredns');
+  });
+
+  test('does not wait for imports that wait for the turn of its node', () => {
+    const { cluster } = contextOf('  components: { containerd: { args: { log-level: info } } }');
+    const context = { ...interrupted(['flanneld.service']), cluster };
+    expect(images('w-1/flanneld/unit', context)).toEqual([]);
+    expect(stuck(makePlan(apply, context, context.states).steps)).toEqual([]);
   });
 });
 

@@ -155,6 +155,19 @@ describe('drift', () => {
       expect(needs['w-1/flanneld/remake']).toContain(apiStep({ name: 'cp-1' }));
     });
 
+    test('keeps no first start of a daemon back, which a reload of the API endpoint ahead of it may wait for', () => {
+      const damage = [
+        missing(SOCKET),
+        without('/etc/slipway/api-endpoint/haproxy.cfg'),
+        unit('kube-apiserver.service', { loaded: false, active: 'inactive' }),
+        unit('flanneld.service', { enabled: false, active: 'inactive' }),
+      ];
+      const damaged: Change = (state) =>
+        damage.reduce((was, change) => change(was), { ...state, probes: { ...state.probes, images: '' } } as HostState);
+      const start = stepsOf(cluster({ hosts: { 'cp-1': damaged } })).find(({ id }) => id === 'cp-1/flanneld/unit');
+      expect(start!.needs.filter((need) => need.includes('/runtime/'))).toEqual([]);
+    });
+
     test('does not get in the way of a node that registers again', () => {
       const told: Change = (state) => ({ ...state, probes: { ...state.probes, nodes: `${state.probes['nodes']!}\nunleased w-1 yes` } });
       const steps = stepsOf(cluster({ hosts: { 'cp-1': told, 'w-1': missing(SUBNET_FILE) } }));
