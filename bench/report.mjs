@@ -109,7 +109,8 @@ const asked = { install: 'install', join: 'one more worker', flag: 'one flag', a
 /** Written by hand: whether others shared a machine's cores is nothing that the bench can tell. */
 const acrossRuns = `### From run to run
 
-The medians of five runs in January 2027, on two cores of an EPYC. Slipway differed between them by an estimated hundredth of its work.
+The medians of six runs in January 2027, on two cores of an EPYC; the last is the one above. Between the first five Slipway differed by an estimated hundredth of its work.
+In the last, flanneld waits for the images of its node: ten installs with that wait had a median of 17.0 s and ten without of 16.7, each from 15 to 20 s.
 
 | rounds | the cores | by hand | kubeadm | Slipway | of by hand | of kubeadm |
 | --- | --- | --- | --- | --- | --- | --- |
@@ -118,10 +119,11 @@ The medians of five runs in January 2027, on two cores of an EPYC. Slipway diffe
 | 8 | shared from outside | 26.0 s | 42.9 s | 31.7 s | 1.22 | 0.74 |
 | 12 | quiet for six rounds | 12.4 s | 29.0 s | 15.3 s | 1.23 | 0.53 |
 | 5 | shared from outside | 23.1 s | 39.7 s | 25.6 s | 1.11 | 0.64 |
+| 5 | steady, and slower than in the first | 14.1 s | 30.7 s | 17.0 s | 1.20 | 0.55 |
 
 So the aim of 1.15 is not met. The 1.11 is no progress: its rounds gave from 0.93 to 1.52, and Slipway's processor seconds were 1.17 of the script's. In the first of the
 twelve rounds Slipway still had to pack its archives, which the scripts do before their clocks start; the bench has an install ahead of the rounds since. The other five
-quiet ones give 1.17 and 0.49. On shared cores a second apply takes from 1.6 to 2.4 s.
+quiet ones give 1.17 and 0.49. A second apply took 0.95 s in the first run and 1.13 in the last; on shared cores from 1.6 to 2.4 s.
 `;
 
 function install({ rows, ...described }) {
