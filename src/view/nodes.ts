@@ -4,7 +4,7 @@ import { controlPlanes, isControlPlane, KUBECTL } from '../components/topology.t
 import { parseNetwork } from '../config/addresses.ts';
 import type { Host } from '../config/cluster.ts';
 import { domainComplaint } from '../config/syntax.ts';
-import type { HostState } from '../engine/state.ts';
+import { wasStarted, type HostState } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
 import { isVersion } from './version.ts';
 
@@ -185,7 +185,7 @@ export function registeredNodes({ cluster, states }: Observed): Nodes | undefine
 
 /** Names of the hosts that have been nodes of a working cluster, whether its API answers now or not: flanneld is started only when it has. */
 export const nodesThatHadApi = ({ states }: Observed): string[] =>
-  Object.entries(states).flatMap(([name, { units }]) => (units['flanneld.service']?.enabled ? name : []));
+  Object.entries(states).flatMap(([name, { units }]) => (wasStarted(units['flanneld.service']) ? name : []));
 
 /** Hosts that were removed as dead, and whose kubelets the cluster refuses until they join again. */
 export function removedNodes({ cluster, states }: Observed): ReadonlySet<string> {
