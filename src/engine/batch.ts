@@ -1,8 +1,9 @@
-import { PassThrough, Readable } from 'node:stream';
+import { PassThrough } from 'node:stream';
 import { bug } from '../base/errors.ts';
 import { ownVersion } from '../base/package-root.ts';
 import { sh, type Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
+import type { RunOptions } from '../remote/runner.ts';
 import { receive, type Delivery } from './actions/artefact.ts';
 import { claimsOf, functionsFor, shellFor } from './actions/index.ts';
 import { piecesOf } from './archives.ts';
@@ -14,7 +15,7 @@ import type { Content, ScriptAction, Step, WaitAction } from './step.ts';
 /** One script for several steps of a host, and what it reads. */
 export interface Batch {
   script: Shell;
-  stdin: Buffer | Readable;
+  stdin: NonNullable<RunOptions['stdin']>;
   /** Where its hosts may give archives to each other: the host says which it wants, and is answered here. */
   conversation?: PassThrough;
 }
@@ -112,6 +113,9 @@ export interface DeliveryOptions extends BatchOptions {
   onSent(bytes: number): void;
 }
 
+/** Bytes of an archive that are read and sent at once. */
+const AT_ONCE = 512 << 10;
+
 /** Artefacts: one stream of archives, each unpacked while the next arrives. */
 export function deliveryBatch(
   steps: readonly Step[],
@@ -132,14 +136,15 @@ export function deliveryBatch(
     return { script: text, stdin: conversation, conversation };
   }
   function* archives(): Generator<Buffer> {
+    const memory = Buffer.allocUnsafe(AT_ONCE);
     let sent = 0;
     for (const { path } of deliveries)
-      for (const chunk of piecesOf(path)) {
+      for (const chunk of piecesOf(path, memory)) {
         yield chunk;
         options.onSent((sent += chunk.length));
       }
   }
-  return { script: text, stdin: Readable.from(archives()) };
+  return { script: text, stdin: archives() };
 }
 
 /** Reads one line of a batch's output. A report ends a line, which output without a final newline has begun. */

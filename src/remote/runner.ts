@@ -2,8 +2,11 @@ import type { Readable, Writable } from 'node:stream';
 import type { Shell } from '../base/quote.ts';
 
 export interface RunOptions {
-  /** What the script reads on its standard input: never part of any command line. Default: empty. */
-  stdin?: Buffer | string | Readable | undefined;
+  /**
+   * What the script reads on its standard input: never part of any command line. A generator is asked for a piece when the one before it is needed no more, so
+   * that all of them may lie in the same memory. Default: empty.
+   */
+  stdin?: Buffer | string | Readable | Generator<Buffer> | undefined;
   /** Milliseconds until the script is given up with REMOTE_TIMEOUT. Default: 60_000 where `silentMs` is not given, else none. */
   timeoutMs?: number | undefined;
   /** Milliseconds without a byte in either direction until the script is given up with REMOTE_TIMEOUT: what is slow is not stuck. Default: none. */

@@ -1,5 +1,5 @@
 import { constants } from 'node:os';
-import { Readable, Writable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { messageOf, type SlipwayError } from '../base/errors.ts';
 import { remoteError } from './errors.ts';
 import { collectSent } from './garbage.ts';
@@ -159,9 +159,24 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
     if (!(await firstOf(begun, closed))) return;
     for await (const chunk of chunksOf(job.stdin)) yield Buffer.isBuffer(chunk) ? chunk : Buffer.from(chunk);
   }
-  // As objects: a stream of bytes would copy its chunks into larger ones.
-  const input = Readable.from(inputChunks());
-  input.on('error', (error) =>
+  /** Ends the wait for a chunk: that ssh2 will never take it, it does not tell. */
+  let stopWaiting = (): void => {};
+  let isClosed = false;
+  /**
+   * Takes a chunk when ssh2 has made packets of the one before. It would have 2 MiB wait behind its window: long enough to outlive the collections that are to
+   * free them (see collectSent).
+   */
+  async function feed(): Promise<void> {
+    for await (const chunk of inputChunks()) {
+      if (isClosed) return;
+      active = performance.now();
+      stats.bytesSent += chunk.length;
+      collectSent(chunk.length);
+      await new Promise<void>((resolve) => channel.write(chunk, (stopWaiting = () => resolve())));
+    }
+    channel.end();
+  }
+  feed().catch((error: unknown) =>
     failHere(
       remoteError(host, 'REMOTE_INPUT_FAILED', {
         message: `what was to be sent to ${host} could not be read: ${messageOf(error)}`,
@@ -170,14 +185,9 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
       }),
     ),
   );
-  input.on('data', (chunk: Buffer) => {
-    active = performance.now();
-    stats.bytesSent += chunk.length;
-    collectSent(chunk.length);
-  });
-  input.pipe(chunkByChunk(channel));
   void closed.fired.then(() => {
-    input.destroy();
+    isClosed = true;
+    stopWaiting();
     if (job?.stdin instanceof Readable) job.stdin.destroy();
   });
 
@@ -229,21 +239,6 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
       channel.close();
     },
   };
-}
-
-/**
- * Takes a chunk when the one before it is on its way. ssh2 would have 2 MiB wait behind its window: long enough to outlive the collections that are to free
- * them (see collectSent).
- */
-function chunkByChunk(channel: Channel): Writable {
-  return new Writable({
-    highWaterMark: 1,
-    write: (chunk: Buffer, _, done) => void channel.write(chunk, () => done()),
-    final(done) {
-      channel.end();
-      done();
-    },
-  });
 }
 
 function tooMuchOutput(host: string, { bytes, lines }: OutputLimit): SlipwayError {

@@ -70,7 +70,8 @@ export function scriptedHost(host = 'host-1'): ScriptedHost {
   return scripted;
 }
 
-async function collect(stdin: RunOptions['stdin']): Promise<Buffer> {
+/** All that a script would read. */
+export async function collect(stdin: RunOptions['stdin']): Promise<Buffer> {
   if (stdin === undefined) return Buffer.alloc(0);
   if (typeof stdin === 'string' || Buffer.isBuffer(stdin)) return Buffer.from(stdin);
   const chunks: Buffer[] = [];

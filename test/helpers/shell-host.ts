@@ -6,6 +6,7 @@ import { createInterface } from 'node:readline';
 import { OPT, RUN, VAR } from '../../src/engine/state.ts';
 import { connectionLost } from '../../src/remote/errors.ts';
 import type { Runner, RunOptions, RunResult } from '../../src/remote/runner.ts';
+import { collect } from './scripted-host.ts';
 
 export interface ShellHost extends Runner {
   /** Where the host's own directories lie on this machine. */
@@ -63,7 +64,7 @@ export function shellHost(host: string, { root, run, bin }: { root: string; run?
       if (lost === 'now' || lost === 'deaf') throw gone();
       const { child, done } = start(script, onLine);
       if (stdin instanceof Readable) stdin.pipe(child.stdin!);
-      else child.stdin!.end(stdin);
+      else child.stdin!.end(await collect(stdin));
       return done;
     },
     open: (script, { onLine } = {}) => {

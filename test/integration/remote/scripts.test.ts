@@ -1,4 +1,4 @@
-import { randomBytes } from 'node:crypto';
+import { createHash, randomBytes, randomFillSync } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { outputLimit } from '../../../src/remote/output.ts';
 import type { Runner } from '../../../src/remote/runner.ts';
@@ -55,6 +55,33 @@ describe('a script on a real OpenSSH server', () => {
 
   test('may leave its input unread', async () => {
     expect((await runner.run('echo done', { stdin: randomBytes(8_000_000) })).stdout).toBe('done\n');
+  });
+
+  test('receives pieces that all lie in the same memory, each as it was given', async () => {
+    const given = createHash('sha256');
+    function* pieces(): Generator<Buffer> {
+      const memory = Buffer.alloc(700_001);
+      for (let n = 0; n < 12; n++) {
+        given.update(randomFillSync(memory));
+        yield memory;
+      }
+    }
+    const { stdout } = await runner.run('sha256sum', { stdin: pieces() });
+    expect(stdout).toBe(`${given.digest('hex')}  -\n`);
+  });
+
+  test('lets go of pieces that it leaves unread', async () => {
+    const ended = new Promise<void>((resolve) => {
+      function* pieces(): Generator<Buffer> {
+        try {
+          for (;;) yield Buffer.alloc(1 << 20);
+        } finally {
+          resolve();
+        }
+      }
+      void runner.run('head -c 1 >/dev/null', { stdin: pieces() });
+    });
+    await expect(ended).resolves.toBeUndefined();
   });
 
   test('runs twenty at once', async () => {
