@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { createWriteStream, mkdirSync, openSync } from 'node:fs';
+import { appendFileSync, close as closeFile, mkdirSync, openSync } from 'node:fs';
 import { open, readdir } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { promisify } from 'node:util';
 import { messageOf, SlipwayError } from '../../base/errors.ts';
 import { xdgDirectory } from '../../base/files.ts';
 import type { EngineEvent } from '../../engine/events.ts';
@@ -124,13 +125,25 @@ export function openLogFile(io: Pick<Io, 'env'>, { verb, now }: { verb: string; 
     directory,
     `${now.toISOString().replaceAll(':', '').replace(/\..*/, '')}-${verb.replaceAll(' ', '-')}-${randomBytes(3).toString('hex')}.ndjson`,
   );
-  const stream = createWriteStream(path, { fd: created(path) });
-  // What a full disk does not take is lost; the run goes on.
-  stream.on('error', () => {});
+  let file: number | undefined = created(path);
+  const close = async (): Promise<void> => {
+    const last = file;
+    file = undefined;
+    if (last !== undefined) await promisify(closeFile)(last).catch(() => {});
+  };
   return {
     path,
-    write: (entry) => void stream.write(jsonLine(entry)),
-    close: () => new Promise((done) => (stream.destroyed ? done() : void stream.end(() => done()))),
+    // At once: to hand a line to another thread takes longer than to write it, and a run that is killed has told all that it did.
+    write(entry) {
+      const line = jsonLine(entry);
+      try {
+        if (file !== undefined) appendFileSync(file, line);
+      } catch {
+        // From what a full disk does not take on, the log is lost; the run goes on.
+        void close();
+      }
+    },
+    close,
   };
 }
 
