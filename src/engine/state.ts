@@ -105,7 +105,7 @@ export interface InspectRequest {
 }
 
 /** What starts at boot. systemd's own UnitFileState may be from before our links, which it is not told of. */
-const WANTS = '/etc/systemd/system/multi-user.target.wants';
+export const WANTS = '/etc/systemd/system/multi-user.target.wants';
 
 /** Where deliveries live on a host. */
 export const OPT = '/opt/slipway';

@@ -130,7 +130,7 @@ export interface WaitAction {
   units?: readonly string[];
   /** A unit that ended so often meanwhile will not come up: the wait is over. Default: never. */
   restarts?: number;
-  /** The condition does not hold while one of `units` is starting: the next look comes when that start has ended. */
+  /** The condition does not hold while any of `units` is starting: the next look comes when those starts have ended. */
   followsStarts?: true;
 }
 

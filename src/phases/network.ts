@@ -7,6 +7,7 @@ import { kubeProxy, PROXY_UNIT } from '../components/kube-proxy.ts';
 import { kubelet } from '../components/kubelet.ts';
 import { controlPlanes, isNode, KUBECTL, leasesInEtcd } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
+import { sysctlPath } from '../engine/actions/sysctl.ts';
 import type { Phase } from '../engine/phase.ts';
 import { runsProgram, wasStarted } from '../engine/state.ts';
 import { stepId, waiting, type Desired } from '../engine/step.ts';
@@ -107,7 +108,10 @@ const noteSysctls = (start: Desired): Desired => ({
   id: stepId(start.host, kubeProxy.name, 'sysctls'),
   host: start.host,
   summary: 'note the kernel parameters that kube-proxy is going to set',
-  action: { kind: 'script', script: scriptOf('phases/note-sysctls', { KEYS: kubeProxy.leaves!.sysctls! }) },
+  action: {
+    kind: 'script',
+    script: scriptOf('phases/note-sysctls', { KEYS: kubeProxy.leaves!.sysctls!.map((key) => `${key}=${sysctlPath(key)}`) }),
+  },
   ...(start.lane && { lane: start.lane }),
   after: [...(start.needs ?? []), ...(start.after ?? [])],
   onlyIfAny: [start.id],

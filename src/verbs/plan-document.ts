@@ -137,7 +137,7 @@ const actions = {
       followsStarts: z
         .literal(true)
         .exactOptional()
-        .describe('While one of these units is starting, the next look comes when that start has ended.'),
+        .describe('While some of these units are starting, the next look comes when those starts have ended.'),
     })
     .describe('A condition is waited for on the host.'),
   local: z

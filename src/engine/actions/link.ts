@@ -3,7 +3,7 @@ import type { LinkAction } from '../step.ts';
 import type { Kind } from './action.ts';
 import { temporaryOf } from './file.ts';
 
-/** Swapped by rename, so that the name never points nowhere. */
+/** One that is there is swapped by rename, so that the name never points nowhere. */
 export const link: Kind<LinkAction> = {
   reason({ path, target, once }, state) {
     const found = state.links[path];
@@ -16,5 +16,6 @@ export const link: Kind<LinkAction> = {
   claims: ({ path }) => [path],
   shell: ({ path, target, once }) =>
     (once ? sh`[ ! -e ${path} ] && [ ! -L ${path} ] || exit 0; ` : '') +
-    sh`own ${path}; vacate ${path}; ln -sfn ${target} ${temporaryOf(path)}; mv -fT ${temporaryOf(path)} ${path}`,
+    sh`own ${path}; vacate ${path}; if [ -e ${path} ] || [ -L ${path} ]; then ` +
+    sh`ln -sfn ${target} ${temporaryOf(path)}; mv -fT ${temporaryOf(path)} ${path}; else ln -sT ${target} ${path}; fi`,
 };

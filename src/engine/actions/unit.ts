@@ -1,5 +1,6 @@
 import { sh } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
+import { WANTS } from '../state.ts';
 import type { UnitAction } from '../step.ts';
 import type { Kind } from './action.ts';
 
@@ -16,7 +17,7 @@ export const unit: Kind<UnitAction> = {
     if (found.needsReload) return 'systemd has not read the changed unit';
     return undefined;
   },
-  functions: () => scriptOf('engine/unit'),
+  functions: () => scriptOf('engine/unit', { WANTS }),
   shell: ({ name, path, digest, running = true, creates = [], clients = [] }) =>
     sh`claim ${creates}\n` +
     creates.map((made) => sh`own ${made}\n`).join('') +

@@ -7,6 +7,6 @@ export const wait: Kind<WaitAction> = {
   reason: () => 'to be seen',
   functions: () => scriptOf('engine/wait'),
   shell: ({ condition, timeoutSeconds, units = [], restarts = Number.MAX_SAFE_INTEGER, followsStarts }) =>
-    `s_condition() {\n${condition}\n}\ns_meanwhile() { ${followsStarts ? 's_follow_start "$@"' : 'false'}; }\n` +
+    `s_condition() {\n${condition}\n}\ns_meanwhile() { ${followsStarts ? 's_follow_starts "$@"' : 'false'}; }\n` +
     sh`s_wait ${timeoutSeconds} ${restarts} ${units}\n`,
 };

@@ -20,7 +20,8 @@ esac
 # Since 1.5.4 it has threads for reading and writing, which cost a sixth more and gain nothing ahead of a pipe.
 s_unthreaded=--no-asyncio
 zstd $s_unthreaded --version >/dev/null 2>&1 || s_unthreaded=''
-s_zstd() { nice zstd -dcq $s_unthreaded "$1"; }
+# Its own checksum, a twelfth of its time, would be a second digest.
+s_zstd() { nice zstd -dcq --no-check $s_unthreaded "$1"; }
 s_gzip() { nice gzip -dc "$1"; }
 
 s_receive() {

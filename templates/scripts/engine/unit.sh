@@ -2,8 +2,8 @@
 #
 # `s_unit NAME FILE CLIENT...` has systemd read a unit and start it at boot. systemd reads a unit that it has not met yet by itself; a reload runs all its
 # generators and is spared where it is not needed: not where it has met a unit while its file was gone, which it holds to be broken from then on. It
-# forgets a unit that nothing needs, and would read it again for every question, so that one question asks for everything. Enabling is done behind its back:
-# told of it, systemd 254 and later calls every unit outdated until the next reload.
+# forgets a unit that nothing needs, and would read it again for every question, so that one question asks for everything. It is enabled behind its back, by
+# a link in WANTS: told of it, systemd 254 and later calls every unit outdated until the next reload; and systemctl alone takes ten times as long as ln.
 #
 # `s_restart NAME DIGEST CLIENT...`, behind it, has the unit run with the settings of that digest. It never waits: systemd absorbs the order, and readiness is
 # a wait of its own. What runs with the wanted settings already is left running, so that a repeated step disturbs nothing. Clients that run are
@@ -32,7 +32,7 @@ END
   [ "$s_load $s_reload" = 'loaded no' ] && [ "$s_path" -ef "$s_file" ] &&
     { [ $# = 0 ] || ! systemctl show -p LoadState,NeedDaemonReload "$@" | grep -qvxe '' -e LoadState=loaded -e NeedDaemonReload=no; } ||
     systemctl daemon-reload
-  SYSTEMD_OFFLINE=1 systemctl --quiet enable "$s_name"
+  [ -L "$WANTS/$s_name" ] && [ "$WANTS/$s_name" -ef "$s_file" ] || { [ -d "$WANTS" ] || mkdir -p "$WANTS"; ln -sfT "$s_file" "$WANTS/$s_name"; }
 }
 s_restart() {
   s_name=$1 s_digest=$2; shift 2

@@ -7,11 +7,12 @@
 s_restarts() { systemctl show -p NRestarts "$@" | awk -F= '{ n += $2 } END { print n + 0 }'; }
 # Sets s_clock, in hundredths of a second. Looks are many, on hosts that have better to do: no program is started for what the shell knows.
 s_tick() { read -r s_up s_x </proc/uptime; s_clock=$(( ${s_up%.*} * 100 + 1${s_up#*.} )); }
-# Ends when the first of them that systemd is starting has come up, or after two seconds. To order a start that is under way is to wait for it.
-s_follow_start() {
+# Ends when those of them that systemd is starting have come up, or after four seconds. To order a start that is under way is to wait for it.
+s_follow_starts() {
   set -- $(systemctl list-jobs --no-legend --full "$@")
-  while [ $# -ge 4 ] && [ "$3 $4" != 'start running' ]; do shift 4; done
-  [ $# -ge 4 ] && { timeout --foreground 2 systemctl start --job-mode=fail "$2" >/dev/null 2>&1 || [ $? = 124 ]; }
+  s_starting=''
+  while [ $# -ge 4 ]; do [ "$3 $4" != 'start running' ] || s_starting="$s_starting $2"; shift 4; done
+  [ -n "$s_starting" ] && { timeout --foreground 4 systemctl start --job-mode=fail $s_starting >/dev/null 2>&1 || [ $? = 124 ]; }
 }
 s_wait() {
   s_seconds=$1 s_most=$2; shift 2

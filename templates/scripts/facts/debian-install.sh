@@ -24,6 +24,8 @@ f_apart=$ARCHIVES/apt
 mkdir -p "$f_apart/archives/partial" "$f_apart/lists/partial"
 # Without a place for it, apt does not write its 40 MB of cache anew after the installation: whoever needs them next does (pkgDPkgPM::Go in apt's dpkgpm.cc).
 f_apt="-o Dir::Cache::Archives=$f_apart/archives -o Dir::Cache::pkgcache="
+# To compress the notes of its planner, which are for apt's own developers, takes an eighth of its time. history.log and term.log are written as ever.
+f_apt="$f_apt -o Dir::Log::Planner="
 ls /var/lib/apt/lists/*_Packages* >/dev/null 2>&1 || f_apt="$f_apt -o Dir::State::Lists=$f_apart/lists"
 f_quiet $(f_services "$@")
 [ "$REFRESH" != yes ] || f_update || exit

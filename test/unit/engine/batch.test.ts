@@ -7,19 +7,20 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  readlinkSync,
   rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { sha256Of } from '../../../src/base/digest.ts';
 import { sh } from '../../../src/base/quote.ts';
 import { shellFor } from '../../../src/engine/actions/index.ts';
 import { readReports, stepsBatch, type Report } from '../../../src/engine/batch.ts';
-import { NEVER, RUN, VAR } from '../../../src/engine/state.ts';
+import { NEVER, RUN, VAR, WANTS } from '../../../src/engine/state.ts';
 import type { Action, Step, StepId } from '../../../src/engine/step.ts';
 import { stepOf } from '../../helpers/spelt.ts';
 
@@ -58,6 +59,7 @@ async function run(
   const script = batch.script
     .replaceAll(RUN, join(root, 'run'))
     .replaceAll(VAR, join(root, 'var'))
+    .replaceAll(WANTS, join(root, 'wants'))
     .replaceAll('/run/systemd/', join(root, 'systemd/'));
   const { stdout, status } = spawnSync(shell, ['-c', script], {
     input: input.subarray(0, input.length - lost),
@@ -289,6 +291,21 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
     expect(execFileSync('readlink', [join(root, 'etc/link')], { encoding: 'utf8' })).toBe('new\n');
   });
 
+  test.each<[string, (link: string) => void]>([
+    ['nothing starts at boot yet', (link) => rmSync(dirname(link), { recursive: true })],
+    ['a link leads to the file of somebody else', (link) => symlinkSync(join(root, 'run/token'), link)],
+    ['a link leads nowhere', (link) => symlinkSync('gone', link)],
+  ])('has a unit start at boot where %s', async (_, make) => {
+    const [path, link] = [join(root, 'etc/slipway-test.service'), join(root, 'wants/slipway-test.service')];
+    writeFileSync(path, '');
+    writeFileSync(join(root, 'bin/systemctl'), '#!/bin/sh', { mode: 0o755 });
+    mkdirSync(dirname(link));
+    make(link);
+    const { reports } = await run([{ kind: 'unit', name: basename(path), path, digest: 'd' }], { shell });
+    expect(outcomes(reports)).toEqual(['started 0', 'done 0']);
+    expect(readlinkSync(link)).toBe(path);
+  });
+
   test('does nothing when another run has taken the host over, or was told to stop', async () => {
     expect(outcomes((await run([file('etc/a', 'x')], { shell, as: 'an-older-run' })).reports)).toEqual(['displaced 0']);
     writeFileSync(join(root, 'run/stop'), '');
@@ -312,6 +329,12 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
 
   test.each([
     ['a start that is under way', '7 a.service start waiting\n8 b.service start running', 0, 'start --job-mode=fail b.service\n'],
+    [
+      'all starts that are under way',
+      '7 a.service start running\n8 b.service start running',
+      0,
+      'start --job-mode=fail a.service b.service\n',
+    ],
     ['a pause where that start fails', '8 b.service start running', 1, 'start --job-mode=fail b.service\npause\n'],
     ['a pause, and starts nothing, where there is none', '7 a.service start waiting\n8 b.service stop running', 0, 'pause\n'],
   ])('between two looks at units waits for %s', async (_, jobs, code, expected) => {
