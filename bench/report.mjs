@@ -109,8 +109,7 @@ const asked = { install: 'install', join: 'one more worker', flag: 'one flag', a
 /** Written by hand: whether others shared a machine's cores is nothing that the bench can tell. */
 const acrossRuns = `### From run to run
 
-The medians of six runs in January 2027, on two cores of an EPYC; the last is the one above. Between the first five Slipway differed by an estimated hundredth of its work.
-In the last, flanneld waits for the images of its node: ten installs with that wait had a median of 17.0 s and ten without of 16.7, each from 15 to 20 s.
+The medians of seven runs in January 2027, on two cores of an EPYC; the last is the one above. Between the first six Slipway differed by a hundredth or two of its work.
 
 | rounds | the cores | by hand | kubeadm | Slipway | of by hand | of kubeadm |
 | --- | --- | --- | --- | --- | --- | --- |
@@ -120,10 +119,14 @@ In the last, flanneld waits for the images of its node: ten installs with that w
 | 12 | quiet for six rounds | 12.4 s | 29.0 s | 15.3 s | 1.23 | 0.53 |
 | 5 | shared from outside | 23.1 s | 39.7 s | 25.6 s | 1.11 | 0.64 |
 | 5 | steady, and slower than in the first | 14.1 s | 30.7 s | 17.0 s | 1.20 | 0.55 |
+| 8 | shared from outside | 19.5 s | 33.0 s | 20.6 s | 1.06 | 0.62 |
 
-So the aim of 1.15 is not met. The 1.11 is no progress: its rounds gave from 0.93 to 1.52, and Slipway's processor seconds were 1.17 of the script's. In the first of the
-twelve rounds Slipway still had to pack its archives, which the scripts do before their clocks start; the bench has an install ahead of the rounds since. The other five
-quiet ones give 1.17 and 0.49. A second apply took 0.95 s in the first run and 1.13 in the last; on shared cores from 1.6 to 2.4 s.
+The last meets both aims for an install, but its cores were not quiet: single rounds gave from 0.91 to 1.41. Its processor seconds are 1.14 of the script's; in the two runs
+before it they were 1.17 and 1.24. Since those an estimated 6 % of Slipway's work has gone, by what perf counts for each program; the quiet runs would then give 1.09 to 1.13,
+which nobody has measured yet. On shared cores rounds differ by more than that saving: six installs each, in turn, had medians of 20.7 s without it, 20.9 s with it, and 20.3 s by hand.
+
+In the first of the twelve rounds Slipway still had to pack its archives, which the scripts do before their clocks start; the bench has an install ahead of the rounds
+since. The other five quiet ones give 1.17 and 0.49. A second apply took 0.95 s in the first run and 1.13 in the sixth; on shared cores from 1.6 to 2.4 s.
 `;
 
 function install({ rows, ...described }) {
@@ -192,9 +195,13 @@ What Slipway does beyond the script by hand, and where it shows: daemons in sand
 alone); manifests and labels by kubectl, where the script has one curl; etcdutl; a digest of
 every archive; and for each file a temporary one, a flush and a rename, with a record for reset, where the script unpacks one tar. Importing images one by one does not
 show: the script imports one archive. And the script starts flanneld before nodes have their subnets, which mostly come within its first second; where they do not, it ends
-and starts again. Slipway waits for them.
+and starts again. Slipway waits for them. A sandbox takes systemd 252 some 0.09 processor seconds here, most of them to read again and again the list of mounts, of which a
+host of the lab has 77.
 
 An artefact of one file travels without a tar, and is written as it is decompressed: for 600 MB an EPYC takes 0.54 processor seconds so, and 0.81 through a pipe into tar.
+
+To a host that is near, little more than half of SSH's window is used: sshd grows its buffer for a whole one in small steps, each a copy of all. And archives are read
+into the same memory again and again. In one install each under perf, with the API server's time the same to 3 %, sshd took 1.6 processor seconds for 2.3, and Node.js 3.8 for 4.5.
 
 What looks like a saving and was left alone; the figures are of a Xeon without instructions for SHA-256, where no other processor is named:
 
@@ -204,8 +211,6 @@ What looks like a saving and was left alone; the figures are of a Xeon without i
   saves 0.02 of them for 10 MB more, \`zstd --fast=1\` 0.09 for 24, lz4 0.13 for 59; sshd and the digest alone take 0.004 for each MB there, which is 0.04, 0.10 and 0.24.
 - One import for all images. It would spare three hosts 0.12 processor seconds of an EPYC together, and have each kubelet, which needs only \`pause\`, wait for the bytes of CoreDNS.
 - One read of an archive for all hosts. Reading 600 MB from the kernel's cache takes an EPYC with shared cores 0.2 to 0.3 processor seconds, and an install sends 480; the slowest host would set the pace of all.
-- Larger pieces of an archive. With 256 KiB for 128 and eight hosts at a time, pieces outlive the young generation of V8, and sending takes Node.js nearly three
-  times the processor time.
 - A startup probe for CoreDNS, so that the kubelet's first question does not come too early. The answer then waits for one more look of the kubelet: on an EPYC with shared
   cores the pods were ready 1.8 s after their sandboxes were asked for, and 1.4 s without it (medians of six installs each).
 - Starting flanneld with the kubelet, as the script does. On that EPYC each of four installs then had two or three restarts, and four that waited for the subnets had none.
