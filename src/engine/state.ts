@@ -98,7 +98,7 @@ export interface InspectRequest {
   units: readonly string[];
   users: readonly string[];
   sysctls: readonly string[];
-  /** Shell text by name; its output is the probe's value. These look at files and at systemd, and are run one after the other. */
+  /** Shell text by name; its output is the probe's value. These look at files and at systemd, and are run one after the other, behind state.sh. */
   probes: Readonly<Record<string, Shell>>;
   /** The same for what asks servers, which may be gone: they run side by side with all else. */
   questions: Readonly<Record<string, Shell>>;

@@ -2,7 +2,7 @@ import { once } from '../base/once.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { BIN, isControlPlane, isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
-import { runsProgram, type HostState } from '../engine/state.ts';
+import type { HostState } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
 import { isVersion } from './version.ts';
 
@@ -32,7 +32,7 @@ export type ToldFlag = keyof typeof TOLD;
  */
 export const RUNNING_PROBE = {
   name: 'running',
-  script: runsProgram() + scriptOf('view/running', { DAEMONS: [...DAEMONS, ...COMPANIONS], FLAGS: Object.keys(TOLD).join('|'), BIN }),
+  script: scriptOf('view/running', { DAEMONS: [...DAEMONS, ...COMPANIONS], FLAGS: Object.keys(TOLD).join('|'), BIN }),
 };
 
 /** What the daemons of a host say of themselves. */

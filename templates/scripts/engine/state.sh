@@ -4,6 +4,8 @@
 # ROOTS are the directories and files whose contents we own; DIRECTORIES are looked at, but not into; UNITS and SYSCTLS (with slashes) are told of.
 # USERS are asked for by name, with their groups: a directory service lists none of its own, or thousands.
 # WANTS has the links of what starts at boot, OPT the deliveries; RECORD is the list of what was done.
+#
+# For the probes that follow it, `s_units` has what systemd has said of UNITS.
 
 echo '@list'
 find "$WANTS" -maxdepth 1 -type l -printf '%y %m %u:%g %p\t%l\n' 2>/dev/null

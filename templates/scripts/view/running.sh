@@ -4,7 +4,8 @@
 # `api-age SECONDS` for how long its API server runs.
 #
 # What runs is asked about together: a process for each daemon and question took longer than everything else that a host is asked. For a daemon that is
-# being restarted its files speak, as for one that is stopped: one that said nothing would be held against no guard. Stands behind engine/program.sh.
+# being restarted its files speak, as for one that is stopped: one that said nothing would be held against no guard. Stands behind engine/state.sh, which has
+# asked systemd.
 
 sed -n 's#^ *server: "\{0,1\}https://\([^"]*\).*#endpoint \1#p
 s#^clusterDomain: "\{0,1\}\([^"]*\).*#domain \1#p
@@ -16,14 +17,15 @@ s_to_be_started() {
   readlink "$BIN/$1" | sed -n "$s_in_path"
   cat "/etc/systemd/system/$1.service" "/usr/lib/systemd/system/$1.service" 2>/dev/null | sed -nE "s/^ *//; s/ *\\\\$//; s/\"//g; s#^--($FLAGS)=(.*)#flag $1 \1=\2#p"
 }
-s_units='' s_asked='' s_programs='' s_lines='' s_told='' s_id='' s_pid=''
-for s_d in $DAEMONS; do s_units="$s_units $s_d.service"; done
+s_asked='' s_programs='' s_lines='' s_told='' s_id='' s_pid=''
 while IFS='=' read -r s_key s_value; do
   case $s_key in
     Id) s_id=${s_value%.service} ;;
     MainPID) s_pid=$s_value ;;
+    # Between two units. A timer has no process.
+    '') s_id='' s_pid='' ;;
   esac
-  [ -n "$s_id" ] && [ -n "$s_pid" ] || continue
+  case " $DAEMONS " in *" $s_id "*) [ -n "$s_pid" ] || continue ;; *) continue ;; esac
   # The 22nd word is its start, in hundredths of a second since the boot: proc_pid_stat(5).
   [ "$s_id" != kube-apiserver ] || [ "$s_pid" = 0 ] || awk 'NR == 1 { up = $1 } NR == 2 { printf "api-age %d\n", up - $22 / 100 }' /proc/uptime "/proc/$s_pid/stat"
   if s_runs_program "$s_pid"; then
@@ -37,7 +39,7 @@ s#^/proc/$s_pid/cmdline:--#flag $s_id #p"
   fi
   s_id='' s_pid=''
 done <<END
-$(systemctl show -p Id,MainPID $s_units)
+$s_units
 END
 [ -z "$s_told" ] || {
   find $s_programs -maxdepth 0 -printf '%p %l\n'
