@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { LineCounter, parseDocument, stringify } from 'yaml';
 import { SlipwayError, SlipwayErrors, messageOf } from '../base/errors.ts';
 import { unlessMissing } from '../base/files.ts';
+import { oncePerText } from '../base/once.ts';
 import { andMore } from '../base/words.ts';
 import { writeFileDurably } from './files.ts';
 import { lockedIn } from './locked.ts';
@@ -21,8 +22,11 @@ export async function readLock(path: string): Promise<Lock> {
       cause,
     });
   });
-  return text === undefined ? emptyLock : parseLock(text, path);
+  return text === undefined ? emptyLock : lockOf(path)(text);
 }
+
+/** A run looks at its lock several times, and seldom finds another. */
+const lockOf = oncePerText((path) => oncePerText((text) => parseLock(text, path)));
 
 /** Throws ARTIFACT_LOCK_INVALID (usage); `file` is named in the error. */
 export function parseLock(text: string, file: string): Lock {

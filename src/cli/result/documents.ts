@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { planSchema } from '../../verbs/plan-document.ts';
+import { planSchema } from '../../verbs/plan-schema.ts';
 
 /**
  * What -o json and -o yaml print, by kind: the source of schema/v1. The compiler holds what commands print against it, and a test what they really

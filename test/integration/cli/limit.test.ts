@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { preflightChecks } from '../../../src/checks/preflight/index.ts';
 import { main } from '../../../src/cli/main.ts';
-import { planSchema, type PlanDocument } from '../../../src/verbs/plan-document.ts';
+import { planSchema, type PlanDocument } from '../../../src/verbs/plan-schema.ts';
 import { fakeIo } from '../../unit/init/io.ts';
 import { loopbackCluster } from '../../helpers/loopback-cluster.ts';
 import { freePort, startSshd, type Sshd } from '../../helpers/sshd.ts';

@@ -27,7 +27,7 @@ async function saved(made: Plan, scope = everything, change: (document: Record<s
   const [first] = made.steps;
   const diffs = first ? { [first.id]: '@@ -1 +1 @@' } : {};
   const document = planDocument(made, { cluster: 'prod', diffs, scope });
-  await writeFile(path, JSON.stringify(change(document), null, 2));
+  await writeFile(path, JSON.stringify(change({ ...document }), null, 2));
   return readSavedPlan(path);
 }
 
