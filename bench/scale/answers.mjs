@@ -2,11 +2,11 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { WANTS } from '../../dist/src/engine/state.js';
 
 const recorded = readFileSync(join(import.meta.dirname, '../../test/fixtures/facts/bookworm.txt'), 'utf8');
 const [, address] = /inet ([\d.]+)\/\d+ .* host0/.exec(recorded);
 const machine = /machine-id:(\w+)/.exec(recorded)[1];
-const WANTS = '/etc/systemd/system/multi-user.target.wants';
 
 export const STAMP = '1 0';
 const POD_CIDR = '10.128.0.0/14';
