@@ -18,7 +18,7 @@ export interface HostState {
    * (drift) from what the cluster file wants otherwise since (pending changes).
    */
   recorded: Readonly<Record<string, string>>;
-  /** Output of the probes that were asked for, trimmed. */
+  /** Output of the probes that were asked for, trimmed and without empty lines. */
   probes: Readonly<Record<string, string>>;
 }
 
@@ -126,16 +126,10 @@ export const NEVER = '0'.repeat(16);
 /** Where what holds only until the next boot lives: locks, digests of oneshot units. */
 export const RUN = '/run/slipway';
 
-/** What a probe prints: each line behind a blank, so that none is taken for one of ours; none before all are there. */
-const KEEP_LINES: Shell = `awk '{ line[NR] = $0 } END { for (i = 1; i <= NR; i++) print " " line[i] }'`;
-/** The same for a few lines, without a process of its own. */
-const FEW_LINES: Shell = `while IFS= read -r s_line || [ -n "$s_line" ]; do printf ' %s\\n' "$s_line"; done`;
-
 /** The shell function `s_runs_program PID`, for who reads the main process of a unit. */
 export const runsProgram = (): Shell => scriptOf('engine/program');
 
-const probing = (name: string, text: Shell, lines: Shell): Shell =>
-  `printf '@probe %s\\n' ${quote(name)}\n( ${text}\n) 2>/dev/null </dev/null | ${lines}`;
+const probing = ([name, text]: [string, Shell]): Shell => `s_probe() { ${text}\n}\ns_print_probe ${quote(name)}`;
 
 /**
  * Shell text that prints a host's state as sections of lines, after what `before` prints. It does not exit, read standard input or change anything.
@@ -143,8 +137,8 @@ const probing = (name: string, text: Shell, lines: Shell): Shell =>
  * is not held up by who prints before it.
  */
 export function inspectScript(request: InspectRequest, before: Shell = ''): string {
-  const questions = Object.entries(request.questions).map(([name, text]) => probing(name, text, KEEP_LINES));
-  const probes = Object.entries(request.probes).map(([name, text]) => probing(name, text, FEW_LINES));
+  const questions = Object.entries(request.questions).map(probing);
+  const probes = Object.entries(request.probes).map(probing);
   const state = scriptOf('engine/state', {
     ROOTS: request.roots,
     DIRECTORIES: request.directories,
@@ -160,7 +154,7 @@ export function inspectScript(request: InspectRequest, before: Shell = ''): stri
     .map((text) => `(\n${text}\n) </dev/null`);
   const [last, ...earlier] = [...looks, ...questions].toReversed();
   const pipeline: Shell = [`{ ${last}\n}`, ...earlier.map((text) => `{ ${text}\ncat; }`)].join(' |\n');
-  return `${pipeline}\necho '@end'\n`;
+  return `${scriptOf('engine/probe')}${pipeline}\necho '@end'\n`;
 }
 
 /** The inverse of inspectScript: takes the lines it printed, and the commands that the facts found. */

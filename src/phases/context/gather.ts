@@ -343,9 +343,13 @@ const scriptsOf = (...probes: readonly { name: string; script: Shell }[]): Recor
   Object.fromEntries(probes.map(({ name, script }) => [name, script]));
 
 /** All that any host may have from us. */
-export const ownedUnits = ownedRoots()
-  .filter((path) => /\.(service|timer)$/.test(path))
-  .map((path) => basename(path));
+export const ownedUnits = [
+  ...new Set(
+    ownedRoots()
+      .filter((path) => /\.(service|timer)$/.test(path))
+      .map((path) => basename(path)),
+  ),
+];
 
 const inspectRequest: InspectRequest = {
   roots: [...ownedRoots(), BIN, CNI_PLUGINS, `${VAR}/state.json`, MADE_WITH, ...identityFiles],

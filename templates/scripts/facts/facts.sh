@@ -1,4 +1,4 @@
-# Prints everything that is known of a host before anything is planned, as sections of raw lines between `@facts begin` and `@facts end`; tools may be
+# Prints everything that is known of a host before anything is planned, as sections of raw lines up to `@facts end`: see factsScript. Tools may be
 # missing. It does not exit, read standard input or change the host, and no line of it waits for the network. It is run in a subshell of its own.
 #
 # PEERS are the addresses of other hosts and of a Service, to learn the way to each. POD is one of the pod network, or empty.
@@ -35,7 +35,6 @@ microk8s /var/snap/microk8s
 minikube /var/lib/minikube
 openshift /etc/origin /var/lib/microshift /etc/mcs-machine-config-content.json'
 
-exec </dev/null 2>/dev/null
 set +e +u +f
 LC_ALL=C
 PATH=$PATH:/usr/sbin:/usr/bin:/sbin:/bin
@@ -45,8 +44,6 @@ f_say() { printf '%s %s\n' "$1" "$2"; }
 # For a few lines: a process takes ten times as long, and every run asks every host.
 f_show() { while IFS= read -r f_l || [ -n "$f_l" ]; do printf '%s\n' "$f_l"; done <"$1"; }
 f_has() { command -v "$1" >/dev/null; }
-f_section begin
-printf '@facts clock %s\n' "$(date +%s%N)"
 
 # read takes single bytes, and a number under /proc/sys gives only its first one that way: grep and cat take it whole.
 f_section values
@@ -96,7 +93,11 @@ f_section cgroups
 [ -e /sys/fs/cgroup/cgroup.controllers ] || f_show /proc/cgroups
 
 f_section disks
-! grep -qF ' /opt/slipway ' /proc/self/mounts || f_directories="$f_directories /opt/slipway"
+# A node has hundreds of mounts, and read takes single bytes: it gets only those that matter.
+set --
+for f_p in $f_directories /usr /var $f_fixed; do set -- "$@" -e "^[^ ]* $f_p "; done
+f_mounts=$(grep -a "$@" /proc/self/mounts)
+case $f_mounts in *' /opt/slipway '*) f_directories="$f_directories /opt/slipway" ;; esac
 f_dirs=
 for f_p in $f_directories; do
   f_e=$f_p
@@ -106,14 +107,18 @@ for f_p in $f_directories; do
 done
 stat -f -c 'size %n %S %a %b %T' $f_dirs
 f_mounted=' '
-while read -r f_d f_p f_v f_options f_rest; do
-  case " $f_directories /usr /var $f_fixed " in
-    *" $f_p "*)
-      f_mounted="$f_mounted$f_p "
-      for f_o in ro noexec; do case ,$f_options, in *,$f_o,*) f_v="$f_v $f_o" ;; esac; done
-      f_say "mount $f_p" "$f_v" ;;
-  esac
-done </proc/self/mounts
+f_mount() {
+  f_mounted="$f_mounted$1 " f_v=$2
+  for f_o in ro noexec; do case ,$3, in *,$f_o,*) f_v="$f_v $f_o" ;; esac; done
+  f_say "mount $1" "$f_v"
+}
+set -f
+IFS='
+'
+set -- $f_mounts
+unset IFS
+for f_l; do f_mount ${f_l#* }; done
+set +f
 for f_p in $f_fixed; do
   f_e=$f_p
   while [ -n "$f_e" ] && [ ! -L "$f_e" ]; do f_e=${f_e%/*}; done
