@@ -109,7 +109,7 @@ const asked = { install: 'install', join: 'one more worker', flag: 'one flag', a
 /** Written by hand: whether others shared a machine's cores is nothing that the bench can tell. */
 const acrossRuns = `### From run to run
 
-The medians of eight runs in January 2027, on two cores of an EPYC; the last is the one above. Between the first six Slipway differed by a hundredth or two of its work.
+The medians of nine runs in January 2027, on two cores of an EPYC; the last is the one above. Between the first six Slipway differed by a hundredth or two of its work.
 
 | rounds | the cores | by hand | kubeadm | Slipway | of by hand | of kubeadm |
 | --- | --- | --- | --- | --- | --- | --- |
@@ -121,16 +121,18 @@ The medians of eight runs in January 2027, on two cores of an EPYC; the last is 
 | 5 | steady, and slower than in the first | 14.1 s | 30.7 s | 17.0 s | 1.20 | 0.55 |
 | 8 | shared from outside | 19.5 s | 33.0 s | 20.6 s | 1.06 | 0.62 |
 | 8 | shared from outside | 20.8 s | 36.7 s | 22.2 s | 1.07 | 0.60 |
+| 5 | shared from outside, and unsteady | 19.7 s | 40.1 s | 23.1 s | 1.17 | 0.58 |
 
-The last two meet both aims for an install, but their cores were not quiet: single rounds gave from 0.88 to 1.41. Their processor seconds are 1.14 and 1.10 of the script's; in the two runs
+Of the last three, two meet both aims for an install, and one misses 1.15. Their cores were not quiet: single rounds gave from 0.88 to 1.46. Their processor seconds are 1.14, 1.10 and 1.23
+of the script's; in the two runs
 before them they were 1.17 and 1.24. Since those an estimated 6 % of Slipway's work has gone, by what perf counts for each program; the quiet runs would then give 1.09 to 1.13,
 which nobody has measured yet. On shared cores rounds differ by more than that saving: six installs each, in turn, had medians of 20.7 s without it, 20.9 s with it, and 20.3 s by hand.
 
 In the first of the twelve rounds Slipway still had to pack its archives, which the scripts do before their clocks start; the bench has an install ahead of the rounds
 since. The other five quiet ones give 1.17 and 0.49.
 
-A second apply took 0.95 s in the first run and 1.13 in the sixth; on shared cores this bench has from 1.6 to 2.4 s, which misses the aim. Before the last run it became 13 % faster (1.44 s
-before and 1.26 after, thirty of each in turn on one cluster), half of that since facts come in a few packets; of the look by hand it went from 2.09 to 1.83. What is left is spread thin: Node.js has three tenths
+A second apply took 0.95 s in the first run and 1.13 in the sixth; on shared cores this bench has from 1.4 to 2.4 s, which misses the aim. Before the last two runs it became 13 % faster (1.44 s
+before and 1.26 after, thirty of each in turn on one cluster), half of that since facts come in a few packets; of the look by hand it went from 2.09 to 1.83 and 1.90. What is left is spread thin: Node.js has three tenths
 of the work, three calls of kubectl a sixth, and some 300 brief processes on the hosts most of the rest.
 `;
 
