@@ -3,8 +3,12 @@ import { dirname, join, sep } from 'node:path';
 
 // The executable has the package's texts inside it, and what packaging/executable.mjs writes in the place of this file: one that adds an export adds it there.
 
+let root: string | undefined;
+
 /** The directory with package.json, bin/ and templates/: the same from src/ and from dist/src/. */
-export function packageRoot(): string {
+export const packageRoot = (): string => (root ??= findRoot());
+
+function findRoot(): string {
   let directory = import.meta.dirname;
   while (!existsSync(join(directory, 'package.json'))) {
     const parent = dirname(directory);

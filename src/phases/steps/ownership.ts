@@ -98,11 +98,13 @@ function has(owned: OwnedFields, [part, ...rest]: readonly Part[]): boolean {
   return inner !== undefined && has(inner, rest);
 }
 
+const entryKey = z.record(z.string(), z.unknown());
+
 /** Entries of lists are known by some of their fields (`k:{"name":"dns"}`) or by themselves (`v:"x"`). */
 function isEntry(key: string, entry: unknown): boolean {
   if (key.startsWith('v:')) return key.slice(2) === JSON.stringify(entry);
   if (!key.startsWith('k:')) return false;
-  const known = parseJson(key.slice(2), z.record(z.string(), z.unknown()));
+  const known = parseJson(key.slice(2), entryKey);
   return (
     known !== undefined && Object.entries(known).every(([name, value]) => ((entry as Record<string, unknown>)[name] ?? value) === value)
   );
