@@ -3,8 +3,8 @@ import type { Diffs } from '../engine/current.ts';
 import type { Plan } from '../engine/plan.ts';
 import type { Step } from '../engine/step.ts';
 import { limitTo } from './open/limit.ts';
-
-export const PLAN_API_VERSION = 'slipway.dev/v1';
+import type { PlanDocument } from './plan-schema.ts';
+import { PLAN_API_VERSION } from './plan-version.ts';
 
 /** What flags left of the plan, in one spelling. */
 export interface PlanScope {
@@ -17,13 +17,7 @@ export function planScope(cluster: Cluster, { limit, skipPhase }: PlanScope): Pl
 }
 
 /** What is written as plan-schema.ts describes it. Its steps are the plan's own, not copies. */
-export interface PlanToWrite {
-  apiVersion: typeof PLAN_API_VERSION;
-  kind: 'Plan';
-  cluster: string;
-  digest: string;
-  limit?: string[];
-  skipPhase?: string[];
+export interface PlanToWrite extends Omit<PlanDocument, 'steps'> {
   steps: readonly (Step & { diff?: string })[];
 }
 

@@ -1,7 +1,7 @@
 // Apart from plan-document.ts, which every apply loads: to make these schemas takes longer than to write a plan.
 import * as z from 'zod';
 import { LANES, type Action, type Step } from '../engine/step.ts';
-import { PLAN_API_VERSION, type PlanToWrite } from './plan-document.ts';
+import { PLAN_API_VERSION } from './plan-version.ts';
 
 const path = z.string().describe('Absolute path on the host.');
 const mode = z.string().regex(/^[0-7]{4}$/);
@@ -219,5 +219,3 @@ type Agrees<A extends B, B> = A;
 export type ActionsAgree = Agrees<PlanDocument['steps'][number]['action'], Action>;
 /** The same of a step; what only decides whether it is planned is not in a plan. */
 export type StepsAgree = Agrees<Exclude<keyof Step, 'onlyIfAny' | 'triggeredBy' | 'drift'>, keyof PlanDocument['steps'][number]>;
-/** The same of what stands around the steps. */
-export type DocumentsAgree = Agrees<Omit<PlanToWrite, 'steps'>, Omit<PlanDocument, 'steps'>>;

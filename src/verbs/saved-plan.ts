@@ -3,7 +3,8 @@ import * as z from 'zod';
 import { SlipwayError, messageOf } from '../base/errors.ts';
 import { digestOf, digestOfSteps, type Plan } from '../engine/plan.ts';
 import type { Step } from '../engine/step.ts';
-import { PLAN_API_VERSION, type PlanScope } from './plan-document.ts';
+import type { PlanScope } from './plan-document.ts';
+import { PLAN_API_VERSION } from './plan-version.ts';
 
 /** What of a saved plan is compared. Older versions of Slipway did not write the scope. */
 export interface SavedPlan extends Partial<PlanScope> {
