@@ -109,7 +109,7 @@ const asked = { install: 'install', join: 'one more worker', flag: 'one flag', a
 /** Written by hand: whether others shared a machine's cores is nothing that the bench can tell. */
 const acrossRuns = `### From run to run
 
-The medians of ten runs in January 2027, on two cores of an EPYC; the last is the one above. Between the first six Slipway differed by a hundredth or two of its work.
+The medians of eleven runs in January 2027, on two cores of an EPYC; the last is the one above. Between the first six Slipway differed by a hundredth or two of its work.
 
 | rounds | the cores | by hand | kubeadm | Slipway | of by hand | of kubeadm |
 | --- | --- | --- | --- | --- | --- | --- |
@@ -123,16 +123,17 @@ The medians of ten runs in January 2027, on two cores of an EPYC; the last is th
 | 8 | shared from outside | 20.8 s | 36.7 s | 22.2 s | 1.07 | 0.60 |
 | 5 | shared from outside, and unsteady | 19.7 s | 40.1 s | 23.1 s | 1.17 | 0.58 |
 | 7 | shared from outside | 18.6 s | 33.3 s | 19.2 s | 1.03 | 0.58 |
+| 8 | shared from outside, and very unsteady | 29.4 s | 47.4 s | 28.5 s | 0.97 | 0.60 |
 
-Before the seventh run an estimated 6 % of Slipway's work went, by what perf counts for each program. Of the four runs since, three meet both aims for an install, and one misses 1.15.
-Their cores were not quiet: single rounds gave from 0.88 to 1.46. Their processor seconds are 1.14, 1.10, 1.23 and 1.04 of the script's; in the two runs before them they were 1.17
-and 1.24. The quiet runs would now give 1.09 to 1.13, which nobody has measured.
+Before the seventh run an estimated 6 % of Slipway's work went, by what perf counts for each program. Of the five runs since, four meet both aims for an install, and one misses 1.15.
+Their cores were not quiet: single rounds gave from 0.63 to 1.71, and the last run, in which the script took from 20 to 54 s, says least. Their processor seconds are 1.14, 1.10, 1.23,
+1.04 and 0.98 of the script's; in the two runs before them they were 1.17 and 1.24. The quiet runs would now give 1.09 to 1.13, which nobody has measured.
 
 In the first of the twelve rounds Slipway still had to pack its archives, which the scripts do before their clocks start; the bench has an install ahead of the rounds
 since. The other five quiet ones give 1.17 and 0.49.
 
 A second apply took 0.95 s in the first run and 1.13 in the sixth; on shared cores this bench has from 1.25 to 2.4 s, which misses the aim. It became 13 % faster before the eighth
-run, half of that since facts come in a few packets, and 3 % after the tenth, with one call of kubectl less. The aim was set where it took 1.6 s, and is 0.625 of that. The program of that time
+run, half of that since facts come in a few packets, and 3 % before the last, with one call of kubectl less. The aim was set where it took 1.6 s, and is 0.625 of that. The program of that time
 (commit dcc32a10, made to take Kubernetes 1.36.8) and today's, each with a cluster of its own on the same shared cores, fifty times in turn: 2.07 s and 1.28 s, and 0.64 as the median of
 the pairs. What is left is spread thin: Node.js has three tenths of the work, two calls of kubectl a tenth, and some 300 brief processes on the hosts most of the rest. Other flags
 for V8's baseline compiler gave nothing that could be measured, and leaving the unused parts of ssh2 out of the bundle 5 ms.
