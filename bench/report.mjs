@@ -133,10 +133,11 @@ In the first of the twelve rounds Slipway still had to pack its archives, which 
 since. The other five quiet ones give 1.17 and 0.49.
 
 A second apply took 0.95 s in the first run and 1.13 in the sixth; on shared cores this bench has from 1.25 to 2.4 s, which misses the aim. It became 13 % faster before the eighth
-run, half of that since facts come in a few packets, and 3 % before the last, with one call of kubectl less. The aim was set where it took 1.6 s, and is 0.625 of that. The program of that time
-(commit dcc32a10, made to take Kubernetes 1.36.8) and today's, each with a cluster of its own on the same shared cores, fifty times in turn: 2.07 s and 1.28 s, and 0.64 as the median of
-the pairs. What is left is spread thin: Node.js has three tenths of the work, two calls of kubectl a tenth, and some 300 brief processes on the hosts most of the rest. Other flags
-for V8's baseline compiler gave nothing that could be measured, and leaving the unused parts of ssh2 out of the bundle 5 ms.
+run, half of that since facts come in a few packets. The aim was set where it took 1.6 s, and is 0.625 of that. The program of that time
+(commit dcc32a10, made to take Kubernetes 1.36.8) and today's, each with a cluster of its own on the same shared cores, fifty times in turn: 2.07 s and 1.34 s, and 0.65 as the median of
+the pairs. What is left is spread thin: Node.js has three tenths of the work, three calls of kubectl a sixth, and some 300 brief processes on the hosts most of the rest. Other flags
+for V8's baseline compiler gave nothing that could be measured, and leaving the unused parts of ssh2 out of the bundle 5 ms. One kubectl for the nodes and their record gave about 3 %, but lists
+all ConfigMaps of kube-system: the last run was made with it, and it was taken back.
 `;
 
 function install({ rows, ...described }) {
