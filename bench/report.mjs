@@ -128,6 +128,7 @@ The medians of eleven runs in January 2027, on two cores of an EPYC; the last is
 Before the seventh run an estimated 6 % of Slipway's work went, by what perf counts for each program. Of the five runs since, four meet both aims for an install, and one misses 1.15.
 Their cores were not quiet: single rounds gave from 0.63 to 1.71, and the last run, in which the script took from 20 to 54 s, says least. Their processor seconds are 1.14, 1.10, 1.23,
 1.04 and 0.98 of the script's; in the two runs before them they were 1.17 and 1.24. The quiet runs would now give 1.09 to 1.13, which nobody has measured.
+On shared cores rounds differ by more than that saving: six installs each, in turn, had medians of 20.7 s without it, 20.9 s with it, and 20.3 s by hand.
 
 In the first of the twelve rounds Slipway still had to pack its archives, which the scripts do before their clocks start; the bench has an install ahead of the rounds
 since. The other five quiet ones give 1.17 and 0.49.
