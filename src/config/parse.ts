@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { API_VERSION } from '../base/api-version.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Cluster } from './cluster.ts';
 import { readDocument } from './document.ts';
@@ -8,7 +9,7 @@ import { type Locate, type Problem, problemsError, toWarning, type Warning } fro
 import { toCluster } from './resolve.ts';
 import { checkRules } from './rules/rules.ts';
 import { inFile, salvage } from './salvage.ts';
-import { API_VERSION, clusterFileSchema, KIND } from './schema.ts';
+import { clusterFileSchema, KIND } from './schema.ts';
 import { allowedAt, examplesAt, keysAt } from './shape.ts';
 
 export interface LoadedCluster {

@@ -1,6 +1,7 @@
 import { stringify } from 'yaml';
+import { API_VERSION } from '../base/api-version.ts';
 import type { ClusterFileInput } from './schema.ts';
-import { API_VERSION, DEFAULT_KUBERNETES_VERSION, KIND, SCHEMA_URL } from './schema.ts';
+import { DEFAULT_KUBERNETES_VERSION, KIND, SCHEMA_URL } from './schema.ts';
 
 type Spec = ClusterFileInput['spec'];
 

@@ -1,10 +1,10 @@
 import * as z from 'zod';
+import { API_VERSION } from '../base/api-version.ts';
 import { ARTEFACT_NAMES } from './artefact-names.ts';
 import { NOTICE_SECONDS, PROXY_MODES } from './cluster.ts';
 import { COMPONENT_NAMES } from './component-names.ts';
 import * as fields from './fields.ts';
 
-export const API_VERSION = 'slipway.dev/v1';
 export const KIND = 'Cluster';
 export const DEFAULT_KUBERNETES_VERSION = '1.37.3';
 

@@ -1,3 +1,4 @@
+import { API_VERSION } from '../base/api-version.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { DAY } from '../base/time.ts';
 import { list } from '../base/words.ts';
@@ -27,7 +28,7 @@ export interface CertificateStatus {
 }
 
 export interface CertificatesReport {
-  apiVersion: 'slipway.dev/v1';
+  apiVersion: typeof API_VERSION;
   kind: 'CertificateList';
   certificates: readonly CertificateStatus[];
   /** Hosts that could not be read, and why. */
@@ -81,7 +82,7 @@ export async function certificates(open: OpenCluster): Promise<CertificatesRepor
     });
   const all = [...known, ...(await Promise.all(onHosts)).flat()];
   return {
-    apiVersion: 'slipway.dev/v1',
+    apiVersion: API_VERSION,
     kind: 'CertificateList',
     certificates: all.sort((a, b) => (a.days ?? -Infinity) - (b.days ?? -Infinity)),
     unread: unread.map(({ host, error }) => ({ host: host.name, message: error.message })),

@@ -1,10 +1,10 @@
+import { API_VERSION } from '../base/api-version.ts';
 import type { Cluster } from '../config/cluster.ts';
 import type { Diffs } from '../engine/current.ts';
 import type { Plan } from '../engine/plan.ts';
 import type { Step } from '../engine/step.ts';
 import { limitTo } from './open/limit.ts';
 import type { PlanDocument } from './plan-schema.ts';
-import { PLAN_API_VERSION } from './plan-version.ts';
 
 /** What flags left of the plan, in one spelling. */
 export interface PlanScope {
@@ -24,7 +24,7 @@ export interface PlanToWrite extends Omit<PlanDocument, 'steps'> {
 /** The plan as a documented document. Texts of files are in it, secrets are not. */
 export function planDocument(plan: Plan, { cluster, diffs, scope }: { cluster: string; diffs: Diffs; scope: PlanScope }): PlanToWrite {
   return {
-    apiVersion: PLAN_API_VERSION,
+    apiVersion: API_VERSION,
     kind: 'Plan',
     cluster,
     digest: plan.digest,

@@ -1,7 +1,7 @@
 // Apart from plan-document.ts, which every apply loads: to make these schemas takes longer than to write a plan.
 import * as z from 'zod';
+import { API_VERSION } from '../base/api-version.ts';
 import { LANES, type Action, type Step } from '../engine/step.ts';
-import { PLAN_API_VERSION } from './plan-version.ts';
 
 const path = z.string().describe('Absolute path on the host.');
 const mode = z.string().regex(/^[0-7]{4}$/);
@@ -190,7 +190,7 @@ const step = z
 export const planSchema = z
   .strictObject({
     apiVersion: z
-      .literal(PLAN_API_VERSION)
+      .literal(API_VERSION)
       .describe('Version of this format. Fields may be added to it, none is removed or changes its meaning.'),
     kind: z.literal('Plan').describe('Kind of this document.'),
     cluster: z.string().describe('Name of the cluster.'),

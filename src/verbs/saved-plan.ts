@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import * as z from 'zod';
+import { API_VERSION } from '../base/api-version.ts';
 import { SlipwayError, messageOf } from '../base/errors.ts';
 import { digestOf, digestOfSteps, type Plan } from '../engine/plan.ts';
 import type { Step } from '../engine/step.ts';
 import type { PlanScope } from './plan-document.ts';
-import { PLAN_API_VERSION } from './plan-version.ts';
 
 /** What of a saved plan is compared. Older versions of Slipway did not write the scope. */
 export interface SavedPlan extends Partial<PlanScope> {
@@ -33,7 +33,7 @@ const kept = (step: Told): SavedStep => ({
 
 /** Fields that came later, and what a step may be, are none of its business. */
 const document = z.object({
-  apiVersion: z.literal(PLAN_API_VERSION, { error: ({ input }) => `its apiVersion is ${said(input)}, not ${PLAN_API_VERSION}` }),
+  apiVersion: z.literal(API_VERSION, { error: ({ input }) => `its apiVersion is ${said(input)}, not ${API_VERSION}` }),
   kind: z.literal('Plan', { error: ({ input }) => `its kind is ${said(input)}, not Plan` }),
   cluster: z.string('it does not name its cluster'),
   digest: z.string('it has no digest'),

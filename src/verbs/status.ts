@@ -1,4 +1,5 @@
 import { supportEnds } from '../artifacts/catalogue.ts';
+import { API_VERSION } from '../base/api-version.ts';
 import type { SlipwayError } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
 import { DAY } from '../base/time.ts';
@@ -31,7 +32,7 @@ import { planning } from './planning.ts';
 import { lookAt } from './verify.ts';
 
 export interface ClusterStatus {
-  apiVersion: 'slipway.dev/v1';
+  apiVersion: typeof API_VERSION;
   kind: 'Status';
   cluster: string;
   /** As the cluster file has it. */
@@ -253,7 +254,7 @@ export function everythingOf({ context }: Gathered<Context>, debts: readonly (De
   const ways = waysFrom(context);
   const nodes = registeredNodes(context);
   return {
-    apiVersion: 'slipway.dev/v1',
+    apiVersion: API_VERSION,
     kind: 'Status',
     cluster: cluster.name,
     kubernetes: versions.kubernetes,

@@ -1,3 +1,4 @@
+import { API_VERSION } from '../base/api-version.ts';
 import type { Finding } from '../checks/check.ts';
 import { measureNetwork } from '../checks/network/measure.ts';
 import type { Measured, Passage } from '../checks/network/measured.ts';
@@ -50,7 +51,7 @@ export async function verifyNetwork(open: OpenCluster): Promise<NetworkReport> {
 
 /** The result of `slipway verify --network` for machines; a documented contract. */
 export interface NetworkReport {
-  apiVersion: 'slipway.dev/v1';
+  apiVersion: typeof API_VERSION;
   kind: 'NetworkReport';
   cluster: string;
   hosts: readonly string[];
@@ -84,7 +85,7 @@ export function networkReport(
   const sizeOf = new Map(sizes.map(({ from, to, needed, passed }) => [`${from} ${to}`, { needed, passed }]));
   const hosts = about.cluster.hosts.map(({ name }) => name);
   return {
-    apiVersion: 'slipway.dev/v1',
+    apiVersion: API_VERSION,
     kind: 'NetworkReport',
     cluster: about.cluster.name,
     hosts,

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { componentVersions, type ComponentVersions } from '../artifacts/catalogue.ts';
+import { API_VERSION } from '../base/api-version.ts';
 import { SlipwayError, SlipwayErrors } from '../base/errors.ts';
 import { checkCode } from '../checks/check.ts';
 import { glance, quickVerify, verify as everyCheck, type Answer, type VerifyOptions } from '../checks/verify/index.ts';
@@ -154,7 +155,7 @@ function agesOf(context: Context): Ages {
 
 /** The result of `slipway verify` for machines; a documented contract. */
 export interface VerifyReport {
-  apiVersion: 'slipway.dev/v1';
+  apiVersion: typeof API_VERSION;
   kind: 'VerifyReport';
   cluster: string;
   kubernetes: string;
@@ -210,7 +211,7 @@ export function reportOf(
 ): VerifyReport {
   const number = (ok: Answer['ok']): number => checks.filter((check) => check.ok === ok).length;
   return {
-    apiVersion: 'slipway.dev/v1',
+    apiVersion: API_VERSION,
     kind: 'VerifyReport',
     cluster: about.cluster.name,
     kubernetes: about.versions.kubernetes,

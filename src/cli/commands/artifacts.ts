@@ -10,6 +10,7 @@ import { isPackages } from '../../artifacts/package-names.ts';
 import { inMegabytes } from '../../artifacts/progress-text.ts';
 import type { ResolveOptions, Store } from '../../artifacts/store.ts';
 import type { Artefact, Lock, LockedArtefact } from '../../artifacts/types.ts';
+import { API_VERSION } from '../../base/api-version.ts';
 import { ownVersion } from '../../base/package-root.ts';
 import { artefactsOf } from '../../components/declare.ts';
 import { packagesFor } from '../../components/packages.ts';
@@ -82,7 +83,7 @@ export const lock: Handler = async ({ options: given }, io) => {
   const { artifacts: locked } = await readLock(lockPath);
   io.stdout.write(
     formatted(options.output, {
-      data: { apiVersion: 'slipway.dev/v1', kind: 'ArtifactLock', path: lockPath, artifacts: locked, changes },
+      data: { apiVersion: API_VERSION, kind: 'ArtifactLock', path: lockPath, artifacts: locked, changes },
       text: () =>
         [
           ...changes.map(({ change, name, version, arch }) => `${change} ${name} ${version} ${arch}`),
@@ -164,7 +165,7 @@ function print(rows: readonly Row[], { needed: { cluster, options }, io }: { nee
   io.stdout.write(
     formatted(options.output, {
       data: {
-        apiVersion: 'slipway.dev/v1',
+        apiVersion: API_VERSION,
         kind: 'ArtifactList',
         cluster: cluster.name,
         kubernetes: cluster.kubernetes.version,

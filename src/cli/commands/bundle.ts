@@ -9,6 +9,7 @@ import { openPackages } from '../../artifacts/packages.ts';
 import { inMegabytes } from '../../artifacts/progress-text.ts';
 import { createStore } from '../../artifacts/store.ts';
 import type { Architecture, LockedArtefact } from '../../artifacts/types.ts';
+import { API_VERSION } from '../../base/api-version.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { artefactsOf } from '../../components/declare.ts';
 import { packagesFor } from '../../components/packages.ts';
@@ -83,7 +84,7 @@ export const verify: Handler = async ({ args, options }, io) => {
   const line = await summary(path, contents.artifacts);
   io.stdout.write(
     formatted(options['output'] as 'text', {
-      data: { apiVersion: 'slipway.dev/v1', kind: 'Bundle', path, ...contents },
+      data: { apiVersion: API_VERSION, kind: 'Bundle', path, ...contents },
       text: () =>
         [
           table(

@@ -1,3 +1,4 @@
+import { API_VERSION } from '../../base/api-version.ts';
 import { explainField } from '../../config/explain.ts';
 import { explainText } from '../../config/explain-text.ts';
 import { explainCode } from '../result/error-code.ts';
@@ -18,7 +19,7 @@ export const explain: Handler = async ({ args: [what = ''], options }, io) => {
 
 function fieldHelp(path: string, width: number): Result {
   const help = explainField(path);
-  return { data: { apiVersion: 'slipway.dev/v1', kind: 'Field', ...help }, text: () => explainText(help, width).trimEnd() };
+  return { data: { apiVersion: API_VERSION, kind: 'Field', ...help }, text: () => explainText(help, width).trimEnd() };
 }
 
 function codeHelp(code: string): Result {

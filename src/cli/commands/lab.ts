@@ -1,3 +1,4 @@
+import { API_VERSION } from '../../base/api-version.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { quote } from '../../base/quote.ts';
 import { age, list, size } from '../../base/words.ts';
@@ -94,7 +95,7 @@ export const snapshots: Handler = async ({ options }, io) => {
   const found = await labSnapshots();
   io.stdout.write(
     formatted(options['output'] as 'text', {
-      data: { apiVersion: 'slipway.dev/v1', kind: 'SnapshotList', snapshots: found },
+      data: { apiVersion: API_VERSION, kind: 'SnapshotList', snapshots: found },
       text: () =>
         found.length === 0
           ? 'No snapshot on this machine. Make one: slipway lab snapshot LAB --as LABEL'
@@ -118,7 +119,7 @@ export const status: Handler = async ({ options }, io) => {
   const labs = await labStatus();
   io.stdout.write(
     formatted(options['output'] as 'text', {
-      data: { apiVersion: 'slipway.dev/v1', kind: 'LabList', labs },
+      data: { apiVersion: API_VERSION, kind: 'LabList', labs },
       text: () =>
         labs.length === 0
           ? 'No lab on this machine. Make one: slipway lab up'

@@ -1,4 +1,5 @@
 import { extname, join } from 'node:path';
+import { API_VERSION } from '../../base/api-version.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { plainRenderer } from '../render/plain.ts';
 import { exitCodes } from '../result/exit-code.ts';
@@ -45,7 +46,7 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
       result,
     ]);
     const text = (): string => table([['RUN', 'BEGAN (UTC)', 'CLUSTER', 'COMMAND', 'RESULT'], ...rows], columnsOf(io.stdout));
-    io.stdout.write(formatted(output, { data: { apiVersion: 'slipway.dev/v1', kind: 'RunList', directory, runs }, text }));
+    io.stdout.write(formatted(output, { data: { apiVersion: API_VERSION, kind: 'RunList', directory, runs }, text }));
     return exitCodes.ok;
   }
   const file = name === 'last' ? (files.findLast((one) => !onlyLooked(one)) ?? files.at(-1)) : files.findLast((one) => one.includes(name));
@@ -59,7 +60,7 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
   const path = join(directory, file);
   if (report !== undefined) await writeReport(report, path);
   if (output !== 'text') {
-    const head = { apiVersion: 'slipway.dev/v1', kind: 'RunLog', file: path } satisfies Omit<RunLog, 'entries'>;
+    const head = { apiVersion: API_VERSION, kind: 'RunLog', file: path } satisfies Omit<RunLog, 'entries'>;
     await printLong(io.stdout, output, { head, field: 'entries', items: eachEntry(path) });
   } else {
     const { handle } = plainRenderer(io.stdout, { verbose: options['verbose'] === true });

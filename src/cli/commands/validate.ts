@@ -1,4 +1,5 @@
 import { componentVersions } from '../../artifacts/catalogue.ts';
+import { API_VERSION } from '../../base/api-version.ts';
 import { gatherErrors, SlipwayErrors, type Where } from '../../base/errors.ts';
 import { count } from '../../base/words.ts';
 import { loadCluster } from '../../config/load.ts';
@@ -25,7 +26,7 @@ export const validate: Handler = async ({ options: given }, io) => {
           ...all.map(({ message, where, hint }) => `warning: ${position(where, options.file)}: ${message}${hint ? ` (${hint})` : ''}`),
           `${options.file} is valid: cluster ${cluster.name}, Kubernetes ${cluster.kubernetes.version}, ${count(cluster.hosts.length, 'host')} (${roles('control-plane')} control plane, ${roles('worker')} worker).`,
         ].join('\n'),
-      data: { apiVersion: 'slipway.dev/v1', kind: 'Validation', valid: true, cluster, warnings: all },
+      data: { apiVersion: API_VERSION, kind: 'Validation', valid: true, cluster, warnings: all },
     }),
   );
   return exitCodes.ok;

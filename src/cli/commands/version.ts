@@ -1,4 +1,5 @@
 import { componentVersions, kubernetesVersions } from '../../artifacts/catalogue.ts';
+import { API_VERSION } from '../../base/api-version.ts';
 import { ownVersion } from '../../base/package-root.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../config/schema.ts';
 import type { Document } from '../result/documents.ts';
@@ -9,7 +10,7 @@ import type { Handler } from './command.ts';
 /** This program, and what it installs. */
 export const version: Handler = async ({ options }, io) => {
   const data = {
-    apiVersion: 'slipway.dev/v1',
+    apiVersion: API_VERSION,
     kind: 'Version',
     version: ownVersion(),
     node: process.versions.node,

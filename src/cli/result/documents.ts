@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { API_VERSION } from '../../base/api-version.ts';
 import { planSchema } from '../../verbs/plan-schema.ts';
 
 /**
@@ -13,7 +14,7 @@ const texts = many(text);
 const sha256 = text.describe('sha256 in hex.');
 
 const kind = <K extends string, Shape extends z.ZodRawShape>(name: K, shape: Shape) =>
-  z.strictObject({ apiVersion: z.literal('slipway.dev/v1'), kind: z.literal(name), ...shape });
+  z.strictObject({ apiVersion: z.literal(API_VERSION), kind: z.literal(name), ...shape });
 
 const cluster = text.describe('Name of the cluster.');
 const seconds = z.number().describe('How long it took.');

@@ -1,3 +1,4 @@
+import { API_VERSION } from '../../base/api-version.ts';
 import { count, list } from '../../base/words.ts';
 import type { Finish } from '../../engine/pipeline.ts';
 import type { Carried } from '../../verbs/run.ts';
@@ -29,7 +30,7 @@ export async function ending(
   if (options.output !== 'text') {
     const steps = finish.kind === 'changed' ? finish.done : 0;
     const run = {
-      ...{ apiVersion: 'slipway.dev/v1', kind: 'Run', cluster: session.cluster.name, command: session.verb, result: finish.kind },
+      ...{ apiVersion: API_VERSION, kind: 'Run', cluster: session.cluster.name, command: session.verb, result: finish.kind },
       hosts: finish.kind === 'changed' ? [...finish.hosts] : [],
       ...{ steps, pending, leftOut: finish.without?.length ? finish.without : undefined, waitsFor },
       ...{ seconds: Math.round(ms / 10) / 100, log: session.logPath },

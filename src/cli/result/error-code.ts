@@ -1,3 +1,4 @@
+import { API_VERSION } from '../../base/api-version.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { packageText } from '../../base/package-root.ts';
 import { didYouMean } from '../../config/suggest.ts';
@@ -27,5 +28,5 @@ export function explainCode(code: string): CodeHelp {
   const text = (cell: string | undefined): string | undefined => cell?.replaceAll(/\[([^[\]]*)\]\([^()]*\)/g, '$1').replaceAll('`', '');
   // Checks have their title alone: what was found, and the way out, stands in the error itself.
   const [exit, means, next] = row.length === 1 ? [undefined, ...row] : row;
-  return { apiVersion: 'slipway.dev/v1', kind: 'ErrorCode', code, exit, means: text(means)!, next: text(next) };
+  return { apiVersion: API_VERSION, kind: 'ErrorCode', code, exit, means: text(means)!, next: text(next) };
 }
