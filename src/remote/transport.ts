@@ -8,6 +8,7 @@ import { usualAlgorithms } from './algorithms.ts';
 import type { Asker } from './asker.ts';
 import { authentication } from './authentication.ts';
 import { aborted, connectionLost, passwordExpired, remoteError } from './errors.ts';
+import { refuseGlobalRequests } from './global-requests.ts';
 import { handshakeError, isClosed } from './handshake-error.ts';
 import { askCertificate } from './host-certificate.ts';
 import { hostKeyCheck } from './host-key.ts';
@@ -164,6 +165,7 @@ async function dialOnce(target: Target, options: DialOptions, progress: Progress
     client.once('handshake', () => {
       progress.handshaken = true;
       auth.listen(client);
+      refuseGlobalRequests(client);
     });
     client.on('change password', () => fail(passwordExpired(target)));
     const loggedIn = Promise.race([connecting, auth.givenUp]).catch((error: unknown) => {

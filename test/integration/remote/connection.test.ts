@@ -7,9 +7,11 @@ import { Readable, Writable } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { isSlipwayError, type SlipwayError } from '../../../src/base/errors.ts';
+import { askerFor } from '../../../src/remote/asker.ts';
 import type { ConnectOptions, RemoteLogEntry } from '../../../src/remote/connect.ts';
 import { outputLimit } from '../../../src/remote/output.ts';
 import type { Runner } from '../../../src/remote/runner.ts';
+import { dial } from '../../../src/remote/transport.ts';
 import { connect } from '../../helpers/connect.ts';
 import { startSshd, type Sshd } from '../../helpers/sshd.ts';
 import { startSshServer, type SshServer, type SshServerOptions } from '../../helpers/ssh-server.ts';
@@ -503,6 +505,20 @@ test('keys that are exchanged anew in the middle of a transfer do no harm', asyn
   } finally {
     await Promise.all(runners.splice(0).map((runner) => runner.close()));
     await strict.stop();
+  }
+});
+
+test('sshd is answered when it asks whether we are there, and is not asked to prove its other host keys', async () => {
+  const asking = await startSshd(['LogLevel DEBUG', 'ClientAliveInterval 1']);
+  // Without a session: it would ask through that.
+  const link = await dial(asking.target(), { asker: askerFor(undefined), warn: () => {}, keepalive: { intervalMs: 60_000, count: 3 } });
+  try {
+    while (link.lost() === undefined && !asking.log().includes('for keepalive')) await delay(50);
+    expect(link.lost()).toBeUndefined();
+    expect(asking.log()).not.toContain('hostkeys-prove');
+  } finally {
+    await link.close();
+    await asking.stop();
   }
 });
 
