@@ -4,7 +4,6 @@ import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
-import { execa } from 'execa';
 import { bug, codeOf, SlipwayError } from '../base/errors.ts';
 import { syncDirectory, syncFile, unlessMissing } from '../base/files.ts';
 import { hasBytes, remember } from './cache.ts';
@@ -124,6 +123,7 @@ async function zstd(
   path: string,
   { flags, signal }: { flags: readonly string[]; signal?: AbortSignal | undefined },
 ): Promise<void> {
+  const { execa } = await import('execa');
   // All cores; the result does not depend on their number.
   const child = execa('zstd', ['-q', '-T0', ...flags, `--stream-size=${content.size}`, '-c'], {
     stdin: 'pipe',

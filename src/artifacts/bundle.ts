@@ -15,7 +15,6 @@ import { progressClock } from './progress.ts';
 import type { FetchOptions, Source } from './source.ts';
 import type { Store } from './store.ts';
 import { bytesOfFile } from './tar.ts';
-import { isOurFault, unpack as unpackTar } from './unpack.ts';
 import type { Artefact, LockedArtefact } from './types.ts';
 
 export type { Contents } from './bundle-file.ts';
@@ -150,6 +149,7 @@ async function unpack(
     }
   };
   const members = Object.fromEntries(Object.keys(entry.files).map((file) => [file, file]));
+  const { isOurFault, unpack: unpackTar } = await import('./unpack.ts');
   let files: Record<string, string>;
   try {
     files = await unpackTar(archive(), { compression: 'zstd', directory: place, members, signal });

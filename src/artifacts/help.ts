@@ -1,4 +1,3 @@
-import { execa } from 'execa';
 import type { Architecture } from './types.ts';
 
 /** Milliseconds; each of them prints its help in a fifth of a second. */
@@ -51,6 +50,7 @@ interface AskOptions {
 
 /** All that a binary prints: nothing when it cannot be run. */
 async function said(path: string, args: readonly string[], { signal }: AskOptions): Promise<string> {
+  const { execa } = await import('execa');
   const { stdout, stderr } = await execa(path, args, {
     cwd: '/',
     env: {},

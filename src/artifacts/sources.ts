@@ -1,10 +1,7 @@
 import { reworded, SlipwayError, isSlipwayError } from '../base/errors.ts';
 import type { ArtefactOrigin, ArtifactsConfig } from '../config/cluster.ts';
 import { bundleSource } from './bundle.ts';
-import { goSource } from './go/source.ts';
-import { get, unreachable } from './release/http.ts';
-import { PROBE } from './release/layout.ts';
-import { releaseSource, type ReleaseOptions } from './release/source.ts';
+import type { ReleaseOptions } from './release/source.ts';
 import type { Source, Wanted } from './source.ts';
 
 /** Long enough for a slow proxy, short enough to wait for before every first fetch without a network. */
@@ -41,6 +38,17 @@ function originOf(
       onWarning,
     });
   return releaseSource({ ...options, mirror: origin.mirror, user: origin.user });
+}
+
+const goSource = (environment: NodeJS.ProcessEnv): Source => onDemand(async () => (await import('./go/source.ts')).goSource(environment));
+
+const releaseSource = (options: ReleaseOptions): Source =>
+  onDemand(async () => (await import('./release/source.ts')).releaseSource(options));
+
+/** Loaded when it is first asked: most runs find all that is locked in the cache. */
+function onDemand(load: () => Promise<Source>): Source {
+  let source: Promise<Source> | undefined;
+  return divided(() => (source ??= load()));
 }
 
 export interface AutoOptions {
@@ -113,6 +121,7 @@ async function orExplain(fetching: Promise<void>, obstacle: SlipwayError): Promi
 
 /** Why the site that Kubernetes is released on does not answer within five seconds; undefined: it does. */
 export async function obstacleToReleases(environment: NodeJS.ProcessEnv = process.env): Promise<SlipwayError | undefined> {
+  const [{ get, unreachable }, { PROBE }] = await Promise.all([import('./release/http.ts'), import('./release/layout.ts')]);
   const url = new URL(PROBE);
   try {
     const { status, body } = await get(PROBE, { environment, signal: AbortSignal.timeout(PROBE_MS) });

@@ -1,7 +1,6 @@
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { execa } from 'execa';
 import { keyType } from './known-hosts.ts';
 
 /** Whether a file for RevokedHostKeys has one of these keys: it is a list of public keys, or a KRL, which ssh-keygen reads. Throws where it cannot be read. */
@@ -14,6 +13,7 @@ export async function hasRevoked(file: string, keys: readonly Buffer[]): Promise
       .split('\n')
       .some((line) => !line.trimStart().startsWith('#') && line.split(/\s/).some((word) => wanted.includes(word)));
   }
+  const { execa } = await import('execa');
   const directory = await mkdtemp(join(tmpdir(), 'slipway-revoked-'));
   try {
     const files = wanted.map((_, i) => join(directory, `${i}.pub`));

@@ -1,7 +1,7 @@
+import { execFile, type ExecFileException } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { homedir, hostname } from 'node:os';
 import { join } from 'node:path';
-import { execa } from 'execa';
 import pLimit from 'p-limit';
 import { SlipwayError } from '../base/errors.ts';
 import { configuredAlgorithms, usualAlgorithms, type Algorithms } from './algorithms.ts';
@@ -234,18 +234,25 @@ async function usualSettings(
 const asking = pLimit(8);
 
 async function sshG(fields: TargetFields, flags: readonly string[]): Promise<{ stdout: string; stderr: string }> {
-  const result = await asking(() =>
-    execa('ssh', ['-G', '-T', ...flags, '--', fields.address], { reject: false, timeout: 10_000, stdin: 'ignore' }),
-  );
-  if (result.exitCode === 0) return result;
+  const result = await asking(() => ssh(['-G', '-T', ...flags, '--', fields.address]));
+  if (result.error === null) return result;
   // No ssh on this machine, or none for a user whom passwd does not have: its settings cannot be known, and are not needed.
-  if (result.code === 'ENOENT' || result.stderr.includes('No user exists for uid')) return { stdout: '', stderr: '' };
+  if (result.error.code === 'ENOENT' || result.stderr.includes('No user exists for uid')) return { stdout: '', stderr: '' };
   throw new SlipwayError(`ssh cannot read its configuration for ${fields.address}`, {
     code: 'SSH_CONFIG_INVALID',
     category: 'usage',
     where: { host: fields.name ?? fields.address },
-    evidence: result.stderr,
+    evidence: result.stderr.trimEnd(),
     hint: `Correct ~/.ssh/config; this shows the problem: ssh -G ${fields.address}`,
+  });
+}
+
+/** Not by execa: every command waits for this, and would wait longer for that library than for ssh. */
+function ssh(args: readonly string[]): Promise<{ error: ExecFileException | null; stdout: string; stderr: string }> {
+  return new Promise((resolve) => {
+    execFile('ssh', args, { timeout: 10_000, maxBuffer: Infinity }, (error, stdout, stderr) =>
+      resolve({ error, stdout, stderr }),
+    ).stdin?.end();
   });
 }
 

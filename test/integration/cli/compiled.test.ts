@@ -1,4 +1,4 @@
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { cp, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,6 +22,28 @@ test('nothing that the build has compiled is compiled again, be it loaded before
   const names = chunks.map((name) => `./${name}`);
   const { stderr } = await execa(process.execPath, ['-e', WATCHING + run, ...names], { cwd: packageRoot(), lines: true });
   expect(stderr).toEqual(chunks.map(() => 'taken'));
+});
+
+test('apply calls its hosts without having loaded what only fetching artefacts needs', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'slipway-loading-'));
+  const file = join(directory, 'cluster.yaml');
+  const host = '{ address: 127.0.0.1, privateAddress: 10.0.0.11, roles: [control-plane, worker], ssh: { hostKeys: off } }';
+  await writeFile(file, `spec:\n  hosts:\n    - ${host}\n`);
+  const watching = `const vm = require('node:vm'), { Socket } = require('node:net');
+vm.Script = class extends vm.Script { constructor(source, options) { super(source, options); console.log(options.filename); } };
+Socket.prototype.connect = () => process.exit(42);
+require('./bin/load.js').load('./main.js').main(process.argv.slice(1));`;
+  const options = { cwd: packageRoot(), env: { XDG_STATE_HOME: directory }, lines: true, reject: false } as const;
+  const { stdout, stderr, exitCode } = await execa(process.execPath, ['-e', watching, 'apply', '--yes', '-f', file], options);
+  expect([exitCode, stderr]).toEqual([42, expect.anything()]);
+
+  // Of execa, the builds from Go modules and the releases.
+  const words = ['execaCoreAsync', 'ARTIFACT_GO_TOO_OLD', 'verify-blob'];
+  const wordsIn = (paths: readonly string[]): string[] =>
+    words.filter((word) => paths.some((path) => readFileSync(path, 'utf8').includes(word)));
+  expect(wordsIn(chunks.map((name) => join(packageRoot(), 'dist/cli', name)))).toEqual(words);
+  expect(wordsIn(stdout)).toEqual([]);
+  await rm(directory, { recursive: true });
 });
 
 test('bytecode that is damaged, or of another source, is not run', async () => {
