@@ -61,7 +61,7 @@ export const CORDONED = 'slipway.dev/cordoned';
 
 const print = (what: string): string => `${what}{{"\\n"}}`;
 
-const GET_NODES = `${KUBECTL} get nodes --request-timeout=5s -o go-template='{{range .items}}{{$n := .metadata.name}}${[
+const NODE = `{{$n := .metadata.name}}${[
   `{{range $k, $v := .metadata.labels}}${print('label {{$n}} {{$k}}={{$v}}')}{{end}}`,
   `{{range .spec.taints}}${print('taint {{$n}} {{.key}}={{with .value}}{{.}}{{end}}:{{.effect}}')}{{end}}`,
   `{{range .status.conditions}}{{if eq .type "Ready"}}${print('ready {{$n}} {{urlquery .status}}{{if ne .status "True"}} {{urlquery .message}}{{end}}')}`,
@@ -73,7 +73,12 @@ const GET_NODES = `${KUBECTL} get nodes --request-timeout=5s -o go-template='{{r
   `{{with .spec.podCIDR}}${print('pods {{$n}} {{.}}')}{{end}}`,
   `{{if .spec.unschedulable}}${print('cordoned {{$n}} yes')}{{end}}`,
   print('version {{$n}} {{urlquery .status.nodeInfo.kubeletVersion}}'),
-].join('')}{{end}}'`;
+].join('')}`;
+
+const RECORD = `{{range $n, $keys := .data}}${print('ours {{$n}} {{printf "%q" $keys}}')}{{end}}`;
+
+const getEach = (what: string, template: string): string =>
+  `${KUBECTL} get ${what} --request-timeout=5s -o go-template='{{range .items}}${template}{{end}}'`;
 
 /** A kubelet may give its node as many labels and conditions as etcd takes, which is more than a control plane may print. */
 const BOUNDED = `awk '$1 == "ours" { print; next } ++lines[$1, $2] <= ($1 == "label" || $1 == "taint" ? 1000 : 50) { print substr($0, 1, 2000) }'`;
@@ -82,22 +87,23 @@ const BOUNDED = `awk '$1 == "ours" { print; next } ++lines[$1, $2] <= ($1 == "la
  * Shell text that prints a line for each thing that the API has of a node: what it is, the node's name, and the thing. What a node writes there as it
  * likes is encoded as in a URL: it is one word then, and no line about another node.
  */
-export const PRINT_NODES = `s_nodes=$(${GET_NODES}) && printf '%s\\n' "$s_nodes" | ${BOUNDED}`;
+export const PRINT_NODES = `s_nodes=$(${getEach('nodes', NODE)}) && printf '%s\\n' "$s_nodes" | ${BOUNDED}`;
 
-const PRINT_RECORD = `${KUBECTL} -n kube-system get configmap ${NODES_RECORD} --ignore-not-found --request-timeout=5s -o go-template='{{range $n, $keys := .data}}${print('ours {{$n}} {{printf "%q" $keys}}')}{{end}}'`;
+/** One call cannot have a list and a name. A second kubectl takes longer to start than this one to list the ConfigMaps of kube-system. */
+const GET_NODES_AND_RECORD = getEach(
+  'nodes,configmaps -n kube-system',
+  `{{if eq .kind "Node"}}${NODE}{{else if eq .metadata.name "${NODES_RECORD}"}}${RECORD}{{end}}`,
+);
 
 /**
- * On a control plane: the nodes, and `ours NODE "KEY..."`. Both are asked for at once, and the record waits in the pipe. It is left out when the nodes were
- * too slow to come: alone it would say that there are none.
+ * On a control plane: the nodes, and `ours NODE "KEY..."`. kubectl asks for one list after the other, and prints what it has got also when it fails. The
+ * record is left out then: alone it would say that there are no nodes.
  */
 export const NODES_PROBE = {
   name: 'nodes',
   script: `[ -f /etc/kubernetes/super-admin.conf ] || exit 0
-s_from=$(date +%s)
-printf '%s' "$(timeout 8 ${PRINT_RECORD})" | {
-  timeout 8 ${GET_NODES} || [ $(($(date +%s) - s_from)) -lt 5 ] || exit 0
-  grep .
-} | ${BOUNDED}`,
+s_nodes=$(timeout 13 ${GET_NODES_AND_RECORD}) || s_nodes=$(printf '%s\\n' "$s_nodes" | grep -v '^ours ')
+printf '%s\\n' "$s_nodes" | ${BOUNDED}`,
 };
 
 /**

@@ -63,6 +63,36 @@ test('all nodes get their labels, and the cluster remembers which are ours', asy
   expect(workers.filter(({ name }) => !found.get(name)!.labels.includes(`${key}=yes`) || !data[name]?.includes(key))).toEqual([]);
 });
 
+describe('the probe of nodes', () => {
+  /** The API server refuses a list whose kind cannot be selected by that field. */
+  const probed = (selector = ''): Promise<string> =>
+    run(
+      NODES_PROBE.script
+        .replace(/^\[ -f .*/, '')
+        .replace(/timeout \d+ (.*?) --request-timeout/, `$1 --field-selector=${selector} --request-timeout`),
+    );
+  const recordIn = (printed: string): string[] => printed.split('\n').filter((line) => line.startsWith('ours '));
+
+  test('tells of every node what is ours, and nothing of other ConfigMaps', async () => {
+    const data = { 'w-1': 'of-somebody-else' };
+    await hollow.ask('POST', '/api/v1/namespaces/kube-system/configmaps', { metadata: { name: 'another' }, data });
+    await hollow.ask('POST', '/api/v1/namespaces/default/configmaps', { metadata: { name: NODES_RECORD }, data });
+    const printed = await probed();
+    expect(printed).not.toContain(data['w-1']);
+    expect(recordIn(printed)).toHaveLength(COUNT);
+    expect(parseNodes(printed)!.get('w-1')!.ours).toEqual(expect.arrayContaining(Object.keys(labels)));
+  });
+
+  test('tells the nodes when the record does not come', async () => {
+    const printed = await probed('spec.unschedulable=false');
+    expect([parseNodes(printed)?.size, recordIn(printed)]).toEqual([COUNT, []]);
+  });
+
+  test('does not say that there are none when they do not come', async () => {
+    expect(parseNodes(await probed('metadata.namespace=kube-system'))).toBeUndefined();
+  });
+});
+
 test('a node has its lease with any backend, also with udp, which does not tell its name', async () => {
   const leased = (type: string) => ({ 'flannel.alpha.coreos.com/backend-type': type, 'flannel.alpha.coreos.com/public-ip': '10.0.0.1' });
   const written = { 'w-1': leased('vxlan'), 'w-2': leased(''), 'w-3': { 'node.alpha.kubernetes.io/ttl': '0' } };
