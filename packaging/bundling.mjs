@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises';
 import { packageText, templateNames } from '../dist/src/base/package-root.js';
 import { precompile } from '../dist/src/phases/context/templates.js';
 
@@ -14,6 +15,15 @@ const compiledParts = {
 const noSourceMaps = {
   name: 'no source maps',
   setup: ({ onLoad }) => onLoad({ filter: /node_modules\/source-map\// }, () => ({ contents: 'module.exports = {};' })),
+};
+
+/** yaml looks into the environment at every token, and prints them all if LOG_TOKENS or LOG_STREAM is set there: those of Secrets too. */
+const quietYaml = {
+  name: 'quiet yaml',
+  setup: ({ onLoad }) =>
+    onLoad({ filter: /node_modules\/yaml\/dist\/(parse\/parser|compose\/composer)\.js$/ }, async ({ path }) => ({
+      contents: (await readFile(path, 'utf8')).replaceAll(/\w+\.env\.LOG_(TOKENS|STREAM)\b/g, 'false'),
+    })),
 };
 
 /** See the file in whose place it comes. */
@@ -33,6 +43,6 @@ export const bundling = {
   bundle: true,
   platform: 'node',
   alias: { '@peculiar/x509': '@peculiar/x509/build/x509.es.js' },
-  plugins: [compiledParts, noSourceMaps, precompiledTemplates],
+  plugins: [compiledParts, noSourceMaps, quietYaml, precompiledTemplates],
   logLevel: 'warning',
 };

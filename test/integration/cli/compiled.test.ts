@@ -46,6 +46,16 @@ require('./bin/load.js').load('./main.js').main(process.argv.slice(1));`;
   await rm(directory, { recursive: true });
 });
 
+test('variables that are meant for other programs do not make it print what it reads as YAML', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'slipway-tokens-'));
+  const file = join(directory, 'cluster.yaml');
+  await writeFile(file, '# private\nspec:\n  hosts:\n    - { address: 10.0.0.11, roles: [control-plane, worker] }\n');
+  const env = { LOG_TOKENS: '1', LOG_STREAM: '1' };
+  const { all } = await execa(process.execPath, [join(packageRoot(), 'bin/slipway.js'), 'validate', '-f', file], { env, all: true });
+  expect(all).not.toContain('private');
+  await rm(directory, { recursive: true });
+});
+
 test('bytecode that is damaged, or of another source, is not run', async () => {
   const copy = await mkdtemp(join(tmpdir(), 'slipway-compiled-'));
   for (const top of ['bin', 'package.json', 'dist/cli', 'dist/compiled'])
