@@ -136,9 +136,15 @@ since. The other five quiet ones give 1.17 and 0.49.
 A second apply took 0.95 s in the first run and 1.13 in the sixth; on shared cores this bench has from 1.25 to 2.4 s, which misses the aim. It became 13 % faster before the eighth
 run, half of that since facts come in a few packets. The aim was set where it took 1.6 s, and is 0.625 of that. The program of that time
 (commit dcc32a10, made to take Kubernetes 1.36.8) and today's, each with a cluster of its own on the same shared cores, fifty times in turn: 2.07 s and 1.34 s, and 0.65 as the median of
-the pairs. What is left is spread thin: Node.js has three tenths of the work, three calls of kubectl a sixth, and some 300 brief processes on the hosts most of the rest. Other flags
-for V8's baseline compiler gave nothing that could be measured, and leaving the unused parts of ssh2 out of the bundle 5 ms. One kubectl for the nodes and their record gave about 3 %, but lists
-all ConfigMaps of kube-system: the last run was made with it, and it was taken back.
+the pairs. After the eleventh run it lost execa and the sources of artefacts from its start, and the proofs of host keys that ssh2 asks for. (The one kubectl for the nodes and
+their record, which lists all ConfigMaps of kube-system, was in that run but not in those pairs.) Seventy pairs gave 0.97 of before for all three, with a standard error of 0.016; fifty more
+beside dcc32a10, on cores that were shared more, 3.26 s and 2.05 s, and 0.635, with one of 0.015. So the aim is near, and has not been seen.
+
+What is left is spread thin: Node.js has three tenths of the work, two calls of kubectl an eighth, and some 300 brief processes on the hosts most of the rest. Other flags
+for V8's baseline compiler gave nothing that could be measured, leaving the unused parts of ssh2 out of the bundle 5 ms, and half as many chunks 10 ms. The build of yaml for browsers, with
+which those fifty pairs were made, may save a hundredth, but reads \`!!binary\` otherwise.
+
+A twelfth run was stopped in its second round, since the cores were not quiet: 25.1 s by hand, 46.7 with kubeadm, 31.2 and 26.8 with Slipway, and second applies of 2.2 and 1.9 s.
 `;
 
 function install({ rows, ...described }) {
