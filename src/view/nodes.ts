@@ -1,5 +1,6 @@
 import { groupBy } from '../base/group.ts';
 import { once } from '../base/once.ts';
+import type { Shell } from '../base/quote.ts';
 import { controlPlanes, isControlPlane, KUBECTL } from '../components/topology.ts';
 import { parseNetwork } from '../config/addresses.ts';
 import type { Host } from '../config/cluster.ts';
@@ -77,7 +78,7 @@ const NODE = `{{$n := .metadata.name}}${[
 
 const RECORD = `{{range $n, $keys := .data}}${print('ours {{$n}} {{printf "%q" $keys}}')}{{end}}`;
 
-const getEach = (what: string, template: string): string =>
+const getEach = (what: Shell, template: Shell): Shell =>
   `${KUBECTL} get ${what} --request-timeout=5s -o go-template='{{range .items}}${template}{{end}}'`;
 
 /** A kubelet may give its node as many labels and conditions as etcd takes, which is more than a control plane may print. */

@@ -73,7 +73,7 @@ export const packageRooms = {
 
 /** What computes and does nothing else: the same inputs give the same plan. */
 const pure = [
-  /^src\/base\/(digest|errors|group|http-get|json|once|quote|redact|resolver|time|words)\.ts$/,
+  /^src\/base\/(api-version|digest|errors|group|http-get|json|once|quote|redact|resolver|time|words)\.ts$/,
   /^src\/config\//,
   /^src\/components\//,
   /^src\/view\//,
