@@ -250,7 +250,7 @@ async function sshG(fields: TargetFields, flags: readonly string[]): Promise<{ s
 /** Not by execa: every command waits for this, and would wait longer for that library than for ssh. */
 function ssh(args: readonly string[]): Promise<{ error: ExecFileException | null; stdout: string; stderr: string }> {
   return new Promise((resolve) => {
-    execFile('ssh', args, { timeout: 10_000, maxBuffer: Infinity }, (error, stdout, stderr) =>
+    execFile('ssh', args, { env: process.env, timeout: 10_000, maxBuffer: Infinity }, (error, stdout, stderr) =>
       resolve({ error, stdout, stderr }),
     ).stdin?.end();
   });
