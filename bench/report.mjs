@@ -109,7 +109,7 @@ const asked = { install: 'install', join: 'one more worker', flag: 'one flag', a
 /** Written by hand: whether others shared a machine's cores is nothing that the bench can tell. */
 const acrossRuns = `### From run to run
 
-The medians of eleven runs in January 2027, on two cores of an EPYC; the last is the one above. Between the first six Slipway differed by a hundredth or two of its work.
+The medians of twelve runs in January 2027, on two cores of an EPYC; the last is the one above. Between the first six Slipway differed by a hundredth or two of its work.
 
 | rounds | the cores | by hand | kubeadm | Slipway | of by hand | of kubeadm |
 | --- | --- | --- | --- | --- | --- | --- |
@@ -124,10 +124,11 @@ The medians of eleven runs in January 2027, on two cores of an EPYC; the last is
 | 5 | shared from outside, and unsteady | 19.7 s | 40.1 s | 23.1 s | 1.17 | 0.58 |
 | 7 | shared from outside | 18.6 s | 33.3 s | 19.2 s | 1.03 | 0.58 |
 | 8 | shared from outside, and very unsteady | 29.4 s | 47.4 s | 28.5 s | 0.97 | 0.60 |
+| 6 | shared from outside, and steady | 24.1 s | 40.8 s | 24.3 s | 1.01 | 0.60 |
 
-Before the seventh run an estimated 6 % of Slipway's work went, by what perf counts for each program. Of the five runs since, four meet both aims for an install, and one misses 1.15.
-Their cores were not quiet: single rounds gave from 0.63 to 1.71, and the last run, in which the script took from 20 to 54 s, says least. Their processor seconds are 1.14, 1.10, 1.23,
-1.04 and 0.98 of the script's; in the two runs before them they were 1.17 and 1.24. The quiet runs would now give 1.09 to 1.13, which nobody has measured.
+Before the seventh run an estimated 6 % of Slipway's work went, by what perf counts for each program. Of the six runs since, five meet both aims for an install, and one misses 1.15.
+Their cores were not quiet: single rounds gave from 0.63 to 1.71, and the eleventh run, in which the script took from 20 to 54 s, says least. Their processor seconds are 1.14, 1.10, 1.23,
+1.04, 0.98 and 1.02 of the script's; in the two runs before them they were 1.17 and 1.24. The quiet runs would now give 1.09 to 1.13, which nobody has measured.
 On shared cores rounds differ by more than that saving: six installs each, in turn, had medians of 20.7 s without it, 20.9 s with it, and 20.3 s by hand.
 
 In the first of the twelve rounds Slipway still had to pack its archives, which the scripts do before their clocks start; the bench has an install ahead of the rounds
@@ -144,7 +145,7 @@ What is left is spread thin: Node.js has three tenths of the work, two calls of 
 for V8's baseline compiler gave nothing that could be measured, leaving the unused parts of ssh2 out of the bundle 5 ms, and half as many chunks 10 ms. The build of yaml for browsers, with
 which those fifty pairs were made, may save a hundredth, but reads \`!!binary\` otherwise.
 
-A twelfth run was stopped in its second round, since the cores were not quiet: 25.1 s by hand, 46.7 with kubeadm, 31.2 and 26.8 with Slipway, and second applies of 2.2 and 1.9 s.
+One more run, before the twelfth, was stopped in its second round, since the cores were not quiet: 25.1 s by hand, 46.7 with kubeadm, 31.2 and 26.8 with Slipway, and second applies of 2.2 and 1.9 s.
 `;
 
 function install({ rows, ...described }) {
