@@ -11,6 +11,10 @@ import { areFollowed, labSuitesFor } from './suites.mjs';
 import { countsOf, failuresOf, onHosts, readArguments, suitesOf, table, verdict } from './totals.mjs';
 
 const { levels, changed, jestArguments } = readArguments(process.argv.slice(2));
+/** A part of the tests may not need all binaries and images, and makes what it does. */
+const isWhole = changed === undefined && jestArguments.length === 0;
+/** Measured once: the rounds of the lab tests depend on it. */
+let atATime;
 
 /** What a failed test has left running must not keep the run from its end, and one that hangs must leave time for the others. */
 const atMost = (minutes) => ['--forceExit', `--testTimeout=${minutes * 60_000}`];
@@ -21,7 +25,7 @@ const atMost = (minutes) => ['--forceExit', `--testTimeout=${minutes * 60_000}`]
 const paces = {
   unit: () => ['--maxWorkers=100%'],
   integration: () => ['--runInBand'],
-  lab: () => [`--maxWorkers=${suitesAtATime(machineHere())}`, ...atMost(20)],
+  lab: () => [`--maxWorkers=${(atATime ??= suitesAtATime(machineHere()))}`, ...atMost(20)],
   soak: () => ['--runInBand', ...atMost(60)],
 };
 const nameOf = (option) => option.split('=')[0];
@@ -45,10 +49,10 @@ try {
   await setUp();
   // Integration tests mostly wait: unit tests, and what hosts are to have, take the time that they leave.
   const [here, there] = [levels.filter((level) => !onHosts.includes(level)), levels.filter((level) => onHosts.includes(level))];
-  const ready = there.length === 0 ? undefined : prepareHosts();
+  const ready = there.length === 0 ? undefined : prepareHosts(...(isWhole ? ['early'] : []));
   counts.push(...(await Promise.all(here.flatMap((level) => shards[level]?.map((shard) => runLevel(level, shard)) ?? runLevel(level)))));
   await ready;
-  for (const level of there) counts.push(await runLevel(level));
+  for (const level of there) await runOnHosts(level);
 } catch (error) {
   console.error(`Set-up failed: ${error.message}`);
   for (let cause = error.cause; cause !== undefined; cause = cause.cause) console.error(`  because: ${cause.message}`);
@@ -75,11 +79,26 @@ async function setUp() {
   await build();
 }
 
+/** The lab tests have two rounds (test/suites.mjs). What could not be built during the first, for whatever reason, is built before the second. */
+async function runOnHosts(level) {
+  const inRounds = level === 'lab' && isOpen('--shard');
+  if (inRounds) {
+    const ahead = isWhole ? makeForHosts('ahead') : undefined;
+    counts.push(await runLevel(level, '--shard=1/2'));
+    await ahead;
+  }
+  if (isWhole) await prepareHosts('late');
+  counts.push(await runLevel(level, ...(inRounds ? ['--shard=2/2'] : [])));
+}
+
+/** Returns as `node` does. */
+function makeForHosts(...part) {
+  return node([join(root, 'test/hosts.mjs'), ...part], { way: idly, stdout: 'inherit' });
+}
+
 /** Rejects when it fails, but not before somebody waits for it. */
-function prepareHosts() {
-  // A part of the tests may not need everything, and builds what it does.
-  const words = [join(root, 'test/hosts.mjs'), ...(changed === undefined && jestArguments.length === 0 ? ['all'] : [])];
-  const ready = step('what hosts are to have', () => node(words, { way: idly, stdout: 'inherit' })).then((exitCode) => {
+function prepareHosts(...part) {
+  const ready = step('what hosts are to have', () => makeForHosts(...part)).then((exitCode) => {
     if (exitCode !== 0) throw new Error('what hosts are to have could not be made: see above');
   });
   ready.catch(() => {});

@@ -27,9 +27,17 @@ export const labSuites = [
   'join-remove',
 ];
 
-/** Where more than two run at a time, the last one would leave most of the processors unused until its end: it is begun before `addons` then. */
-export const labOrder = (atATime) =>
-  atATime <= 2 ? labSuites : labSuites.slice(0, -1).toSpliced(labSuites.indexOf('addons'), 0, labSuites.at(-1));
+/** They need binaries that no other suite does, or the cache's lock, which whoever builds those has. */
+const late = ['upgrade', 'addons', 'offline', 'wizard'];
+
+/**
+ * The suites of two rounds, of which the second begins when the first has ended and all binaries are there. Two at a time wait much, and what only late ones
+ * need is built meanwhile. More leave no time for that, and the last one would leave most of the processors unused until its end: it is begun before `addons` then.
+ */
+export const labRounds = (atATime) =>
+  atATime <= 2
+    ? [labSuites.filter((name) => !late.includes(name)), late]
+    : [[], labSuites.slice(0, -1).toSpliced(labSuites.indexOf('addons'), 0, labSuites.at(-1))];
 
 /** Changes here show in no cluster. */
 const elsewhere = [/\.md$/, /^(docs|bench|schema)\//, /^test\/(unit|integration|soak|lint)\//, /^test\/(check|demo|generate)\.mjs$/];

@@ -101,9 +101,9 @@ test('what failed is told again at the end, with how its message begins', () => 
   expect(failuresOf(undefined)).toEqual([]);
 });
 
-const { areFollowed, labOrder, labSuites, labSuitesFor } = (await import(join(packageRoot(), 'test/suites.mjs'))) as {
+const { areFollowed, labRounds, labSuites, labSuitesFor } = (await import(join(packageRoot(), 'test/suites.mjs'))) as {
   areFollowed: (files: string[]) => boolean;
-  labOrder: (atATime: number) => string[];
+  labRounds: (atATime: number) => [string[], string[]];
   labSuites: string[];
   labSuitesFor: (files: string[]) => string[];
 };
@@ -126,10 +126,10 @@ test('the list of suites on hosts has all of them', async () => {
   expect([...labSuites].sort()).toEqual(files.sort());
 });
 
-test('the suite with three control planes is the last only of two at a time, and none is lost by that', () => {
-  expect(labOrder(2)).toEqual(labSuites);
-  expect(labOrder(3).at(-1)).not.toBe('join-remove');
-  expect(labOrder(3).toSorted()).toEqual(labSuites.toSorted());
+test('the suite with three control planes ends a round only of two at a time, and none is lost by that', () => {
+  expect(labRounds(2)[0].at(-1)).toBe('join-remove');
+  expect(labRounds(3).map((round) => round.at(-1))).not.toContain('join-remove');
+  for (const atATime of [2, 3]) expect(labRounds(atATime).flat().toSorted()).toEqual(labSuites.toSorted());
 });
 
 test('three suites run at a time where processors and memory are enough for it, and never more', async () => {
