@@ -1,5 +1,6 @@
-// What `npm test` runs on hosts: nothing of it is drawn by chance. Suites run side by side, and are begun in this order. Those that start from the same
-// installed state stand apart, since one would wait for the other; the last one has three control planes, which leave slow processors nothing for a second suite.
+// What `npm test` runs on hosts: nothing of it is drawn by chance. Suites run side by side, and are begun in this order, but see labRounds. Those that start
+// from the same installed state stand apart, since one would wait for the other; the last one has three control planes, which leave slow processors nothing for a
+// second suite.
 export const labSuites = [
   'identity',
   'virtual-machine',
