@@ -9,8 +9,8 @@ import type { VerifyCheck, VerifyContext } from './verify.ts';
 
 /** Seconds that a probe may take beyond what it waits for on purpose. */
 const PROBE = 25;
-/** The same where nobody waits for anything: an API server that answers does so at once. */
-const LOOK = 6;
+/** The same where nobody waits for anything. An API server that answers does so at once, but a busy host takes some seconds to start all who ask. */
+const LOOK = 10;
 
 /** What all probes printed: by host, by check. */
 export interface Seen {

@@ -3,6 +3,8 @@
 #
 # Behind three functions: `s_wait` waits for `s_left` seconds, `s_look` prints, and `s_differs` succeeds where that, in `s_seen`, is not what was waited for.
 
+# To kubectl a wait of no time is one without an end. And who has no time may be ended at any moment: nothing is kept back for later.
+[ "$PATIENCE" -gt 0 ] || { s_look; exit 0; }
 s_end=$(($(date +%s) + PATIENCE)) s_left=$PATIENCE s_seen=''
 while :; do
   if s_wait >/dev/null 2>&1; then s_well=yes; else s_well=no; fi

@@ -14,7 +14,7 @@ function probed(check: VerifyCheck, first: string, { patience = 30, waited = 0 }
   const directory = mkdtempSync(join(tmpdir(), 'slipway-settled-'));
   const kubectl = `case $* in
   *' --timeout='*) if [ -e said ]; then echo later; else echo "$FIRST"; fi >next; mv next said; exit ${waited} ;;
-  *) cat said ;;
+  *) cat said 2>/dev/null || echo "not waited for: $FIRST" ;;
 esac`;
   try {
     writeFileSync(join(directory, 'kubectl'), kubectl);
@@ -37,7 +37,7 @@ test.each(lapsed)('%s, right after all was said to be well, is waited out', (fir
 });
 
 test.each(lapsed)('%s is the answer where waiting has failed, or there is no time for it', (first, check) => {
-  expect([probed(check, first, { waited: 1 }), probed(check, first, { patience: 0 })]).toEqual([first, first]);
+  expect([probed(check, first, { waited: 1 }), probed(check, first, { patience: 0 })]).toEqual([first, `not waited for: ${first}`]);
 });
 
 test.each([

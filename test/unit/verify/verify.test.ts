@@ -100,7 +100,7 @@ test('a single look asks each host once, waits for nothing, and finds that nobod
   });
   expect(Object.values(asked).map(({ calls }) => calls.length)).toEqual([1, 1, 1]);
   const { script } = asked['cp-1']!.calls[0]!;
-  expect([...script.matchAll(/\btimeout -k 2 (\d+) /g)].every(([, seconds]) => Number(seconds) <= 6)).toBe(true);
+  expect([...script.matchAll(/\btimeout -k 2 (\d+) /g)].every(([, seconds]) => Number(seconds) <= 10)).toBe(true);
   expect(new Set([...script.matchAll(/\bTAKEOVER='?(\d+)/g)].map(([, seconds]) => seconds))).toEqual(new Set(['0']));
   expect(events).toEqual([]);
 });
