@@ -1,10 +1,13 @@
 import { scriptOf } from '../../base/scripts.ts';
 import { count } from '../../base/words.ts';
 import { isNode, KUBECTL, KUBECTL_BURST } from '../../components/topology.ts';
+import { graceOf } from './trial.ts';
 import { failing, notTried, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
 /** Seconds, unless the verification has more. */
 const PATIENCE = 35;
+/** The same for one command in a pod. */
+const COMMAND = 30;
 /** Calls of kubectl. Where no kubelet of a thousand answers, all have ended before the trial is given up. */
 const AT_ONCE = 16;
 
@@ -14,8 +17,12 @@ export const execLogs: VerifyCheck = {
   title: 'kubectl logs and kubectl exec work',
   covers: isNode,
   trial: true,
-  work: ({ namespace }, { patience }) =>
-    scriptOf('checks/exec-logs', { KUBECTL, NAMESPACE: namespace, BURST: KUBECTL_BURST, AT_ONCE, PATIENCE: Math.max(PATIENCE, patience) }),
+  work: ({ namespace }, context) =>
+    scriptOf('checks/exec-logs', {
+      ...{ KUBECTL, NAMESPACE: namespace, BURST: KUBECTL_BURST, AT_ONCE },
+      PATIENCE: Math.max(PATIENCE, context.patience),
+      COMMAND: Math.max(COMMAND, context.patience, graceOf(context)),
+    }),
   run({ trial }) {
     const running = Object.entries(trial.pods).filter(([, { address }]) => address !== undefined);
     if (running.length === 0) return notTried('no pod runs');

@@ -10,6 +10,10 @@ const signs: readonly (readonly [RegExp, string])[] = [
     /cni|network plugin|failed to set up(?: pod)? network/i,
     'the pod network cannot be set up: look at flanneld and /etc/cni/net.d on the host; slipway repair puts back what was deleted',
   ],
+  [
+    /: ContainerCreating$/,
+    'its kubelet is at work on it: on a host that is only slow, slipway verify --wait 300 gives it time; else see journalctl -u kubelet there',
+  ],
   [/does not run/, 'look at what the units check says'],
 ];
 

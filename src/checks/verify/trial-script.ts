@@ -31,6 +31,8 @@ export interface ObserverOptions {
   work: Readonly<Record<string, string>>;
   /** Seconds. */
   patience: number;
+  /** Seconds more for pods that are still being created then, with no warning from their kubelets. */
+  grace: number;
   /** Seconds that the controllers may need to see the pods: one of them must lead. */
   takeover: number;
 }
@@ -39,12 +41,12 @@ export interface ObserverOptions {
  * Makes the trial's objects, waits for its pods, and does the work; then waits for its input to end, and removes everything: see
  * templates/scripts/checks/observer.sh.
  */
-export function observerScript({ namespace, observer, manifest, pods, work, patience, takeover }: ObserverOptions): Shell {
+export function observerScript({ namespace, observer, manifest, pods, work, patience, grace, takeover }: ObserverOptions): Shell {
   const arms = Object.entries(work).map(([name, text]) => `${quote(name)})\n${text}\n;;\n`);
   const script = scriptOf('checks/observer', {
     ...{ KUBECTL, RUN, MANIFEST: manifest, NAMESPACE: namespace, UNLABELLED: unlabelledNamespace(namespace) },
     ...{ LABEL: OBSERVER_LABEL, OWNER: observerLabel(observer), STATE: CONTAINER_STATE, WORK: Object.keys(work) },
-    ...{ BURST: KUBECTL_BURST, PATIENCE: patience, TAKEOVER: takeover, CREATION, DELETION, PREFIX: VERIFY_NAMESPACE_PREFIX },
+    ...{ BURST: KUBECTL_BURST, PATIENCE: patience, GRACE: grace, TAKEOVER: takeover, CREATION, DELETION, PREFIX: VERIFY_NAMESPACE_PREFIX },
   });
   return `${sh`set -- ${pods}`}
 s_work() { case $1 in\n${arms.join('')}esac; }\n${script}`;

@@ -48,6 +48,11 @@ export const whyNoPause = (state: string): string =>
 const PORT = 8080;
 /** Seconds that a pod may need to start when everything works. */
 export const POD_START = 20;
+/** Seconds that the kubelet gives the runtime for a sandbox before it complains (k8s.io/cri-client, RunPodSandbox). */
+const SLOW_RUNTIME = 240;
+
+/** Seconds for what a node is at work on without a complaint: a run must not fail because a host is slow. Who verifies by hand has `--wait`. */
+export const graceOf = ({ statesAreCurrent }: VerifyContext): number => (statesAreCurrent ? 0 : SLOW_RUNTIME);
 
 /** Seconds beyond all that is waited for on purpose, and one for each node, after which the trial is given up. */
 const GIVE_UP = 120;
@@ -93,6 +98,8 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
   const opened = checks.includes(hostPort) ? freePort(context) : undefined;
   const waitFor = nodes.filter((host) => !idle.includes(host)).map(({ name: node }) => ({ name: pods[node]!.name, node }));
   const takeover = Math.max(context.patience, takeoverSeconds(context.cluster, 'kube-controller-manager'));
+  const patience = Math.max(context.patience, POD_START);
+  const grace = graceOf(context);
   const script = observerScript({
     namespace,
     observer: observer.name,
@@ -109,7 +116,8 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
     work: Object.fromEntries(
       checks.flatMap((check) => (check.work ? [[check.id, check.work({ namespace, observer, pods: waitFor }, context)]] : [])),
     ),
-    patience: Math.max(context.patience, POD_START),
+    patience,
+    grace,
     takeover,
   });
 
@@ -128,7 +136,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
       problem = `the trial on ${observer.name} does not come to an end`;
       stop();
     },
-    (2 * Math.max(context.patience, POD_START) + takeover + DNS_PATIENCE + GIVE_UP + nodes.length) * 1000,
+    (2 * (patience + grace) + takeover + DNS_PATIENCE + GIVE_UP + nodes.length) * 1000,
   );
   try {
     const runner = await context.runner(observer.name);

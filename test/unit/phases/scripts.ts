@@ -89,7 +89,7 @@ function verifyScripts(context: Context, payload: string): [string, string][] {
   const services = { echo: payload, self: payload, name: payload };
   const own = { name: payload, address: payload };
   const hostPort = { pod: payload, address: payload, port: 1 };
-  const observer = { namespace: payload, observer: payload, manifest: JSON.stringify(payload), pods: [payload], patience: 0, takeover: 0 };
+  const observer = { namespace: payload, observer: payload, manifest: JSON.stringify(payload), pods: [payload] };
   return [
     ...probes,
     ['probes of a host', probeScript({ a: `: ${quote(payload)}` }, 5)],
@@ -107,7 +107,7 @@ function verifyScripts(context: Context, payload: string): [string, string][] {
         patience: 0,
       }),
     ],
-    ['observer', observerScript({ ...observer, work: {} })],
+    ['observer', observerScript({ ...observer, work: {}, patience: 0, grace: 0, takeover: 0 })],
     ['station', stationScript({ address: payload, token: 'abc' })],
   ];
 }

@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { scriptOf } from '../../../src/base/scripts.ts';
+import { execLogs } from '../../../src/checks/verify/exec-logs.ts';
+import { context } from './situation.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'slipway-exec-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -17,7 +19,24 @@ test.each([
     join(root, 'kubectl'),
     `case $3 in logs) echo '[pod/echo-0/echo]' ;; exec) [ ! -e ${asked} ] || echo CoreDNS-1; : >${asked} ;; esac`,
   );
-  const script = scriptOf('checks/exec-logs', { KUBECTL: `sh ${root}/kubectl`, NAMESPACE: 'n', BURST: 10, AT_ONCE: 1, PATIENCE });
+  const script = scriptOf('checks/exec-logs', {
+    KUBECTL: `sh ${root}/kubectl`,
+    NAMESPACE: 'n',
+    BURST: 10,
+    AT_ONCE: 1,
+    PATIENCE,
+    COMMAND: 30,
+  });
   const { stdout } = await execa('sh', ['-c', `s_pods=echo-0\n${script}`]);
   expect(stdout.split('\n')).toContain(said);
+});
+
+test.each([
+  [{ statesAreCurrent: true, patience: 10 }, '30'],
+  [{ statesAreCurrent: true, patience: 300 }, '300'],
+  [{ statesAreCurrent: false, patience: 90 }, '240'],
+])('a slow node has all the time that there is for one command: %j', (situation, seconds) => {
+  const known = context(situation);
+  const script = execLogs.work!({ namespace: 'n', observer: known.cluster.hosts[0]!, pods: [] }, known);
+  expect(/\bCOMMAND='?(\d+)/.exec(script)?.[1]).toBe(seconds);
 });

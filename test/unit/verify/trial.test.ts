@@ -73,7 +73,7 @@ test('what a kubelet writes of a pod is printed on one line by every check, and 
   const known = context();
   const trial = { namespace: 'n', observer: known.cluster.hosts[0]!, pods: [] };
   const scripts = [
-    observerScript({ namespace: 'n', observer: 'cp-1', manifest: '', pods: [], work: {}, patience: 1, takeover: 1 }),
+    observerScript({ namespace: 'n', observer: 'cp-1', manifest: '', pods: [], work: {}, patience: 1, grace: 1, takeover: 1 }),
     ...verifyChecks.flatMap((check) => [check.probe?.(trial.observer, known), check.work?.(trial, known)]),
   ];
   // The phase of a namespace follows its time, and is no kubelet's.
@@ -291,6 +291,7 @@ describe('the script that holds the trial’s namespace', () => {
       pods: ['echo-0'],
       work,
       patience: 30,
+      grace: 240,
       takeover: 5,
     })
       .replaceAll(KUBECTL, join(directory, 'kubectl'))
@@ -332,6 +333,37 @@ describe('the script that holds the trial’s namespace', () => {
     await script;
     expect((await calls()).filter((verb) => verb === 'delete')).toHaveLength(3);
     expect(await leftFiles()).toEqual([]);
+  });
+
+  /** What it tells of its pods where the first wait fails, with this to be seen of pods and of events, and another would not. */
+  async function afterLateness(pods: string, events: string, change?: (text: string) => string): Promise<string> {
+    const late = `case "$*" in *--timeout=30s*) exit 1 ;; *'get pods'*) echo '${pods}'; exit ;; *'get events'*) echo '${events}'; exit ;; esac`;
+    const { script } = await start(`${late}\n${working}`, {}, change);
+    const output = await untilOutput(script, '@finished');
+    script.stdin.end();
+    await script;
+    return /@ready\n(.*)/.exec(output)![1]!;
+  }
+  const creating = 'echo-0 - Pending:  ContainerCreating';
+
+  test.each([
+    [creating, ''],
+    [`${creating}\necho-1 10.244.1.2 Running Ready: `, 'event echo-1 "this has passed"'],
+  ])('waits once more for pods that are only slow: %j', async (pods, events) => {
+    expect(await afterLateness(pods, events)).toBe('echo-0 10.244.0.5');
+  });
+
+  test.each([
+    ['its kubelet complains', creating, 'event echo-0 "no plugin"'],
+    ['no kubelet has taken it', 'echo-0 - Pending: ', ''],
+    ['another one has failed', `${creating}\necho-1 - Pending:  ErrImageNeverPull`, ''],
+    ['it has come just now', 'echo-0 10.244.0.5 Running Ready: ', ''],
+  ])('does not wait once more for a pod where %s', async (_, pods, events) => {
+    expect(await afterLateness(pods, events)).toBe(pods.split('\n')[0]);
+  });
+
+  test('does not wait once more without the time for it', async () => {
+    expect(await afterLateness(creating, '', (text) => text.replace(/\bGRACE='?240'?/, 'GRACE=0'))).toBe(creating);
   });
 
   test('removes everything when its input ends while it waits for pods', async () => {
