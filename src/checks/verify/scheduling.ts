@@ -12,10 +12,7 @@ export const scheduling: VerifyCheck = {
   id: 'scheduling',
   title: 'A Deployment gets its pod',
   trial: true,
-  work: (
-    { namespace },
-    { patience },
-  ) => `timeout ${patience + 5} ${KUBECTL} -n ${quote(namespace)} wait --for=condition=Available deployment/scheduled --timeout=${patience}s >/dev/null 2>&1 && echo available ||
+  work: ({ namespace }, { patience }) => `s_comes scheduled ${patience} --for=condition=Available deployment/scheduled && echo available ||
   ${KUBECTL} -n ${quote(namespace)} get deployment/scheduled --request-timeout=10s -o go-template='{{range .status.conditions}}{{if eq .type "ReplicaFailure"}}denied${MESSAGE}{{"\\n"}}{{end}}{{end}}'
 ${KUBECTL} -n ${quote(namespace)} get pods -l app=scheduled --request-timeout=10s -o go-template='{{range .items}}pod {{with .spec.nodeName}}{{.}}{{else}}-{{end}} {{urlquery .status.phase}}{{range .status.conditions}}{{if and (eq .type "PodScheduled") (eq .status "False")}}${MESSAGE}{{end}}{{end}}{{range .status.containerStatuses}}${CONTAINER_STATE}{{end}}{{"\\n"}}{{end}}'`,
   run({ trial }) {

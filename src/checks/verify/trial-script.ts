@@ -27,7 +27,7 @@ export interface ObserverOptions {
   manifest: string;
   /** Pods that are waited for, one on every node that can run pods. */
   pods: readonly string[];
-  /** Further work once the pods were given their time, by name: side by side, each a section of the output. `$s_pods` are those that run. */
+  /** Further work once the pods were given their time, by name: side by side, each a section of the output. `$s_pods` are those that run; `s_comes` waits for another. */
   work: Readonly<Record<string, string>>;
   /** Seconds. */
   patience: number;

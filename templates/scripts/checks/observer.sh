@@ -7,7 +7,8 @@
 # MANIFEST has the objects, NAMESPACE is where they are, and UNLABELLED the trial's other namespace. LABEL has the name of the host that a trial runs on,
 # which is OWNER here. The positional parameters are the pods that are waited for, PATIENCE seconds, and GRACE more where they are only slow; the controllers have
 # TAKEOVER seconds to see them. WORK are the names of what is done then, side by side, by `s_work NAME`, which is defined ahead of it; `s_pods` are the pods
-# that run. STATE is how a template tells why a container does not run. RUN is our directory, and PREFIX how the names of all trials' namespaces begin.
+# that run, and `s_comes` waits for others. STATE is how a template tells why a container does not run. RUN is our directory, and PREFIX how the names of all
+# trials' namespaces begin.
 #
 # The objects are made within CREATION seconds and one for each pod, and each deletion has DELETION seconds:
 # --request-timeout limits one request, and kubectl makes several for each object.
@@ -67,6 +68,27 @@ s_old() {
   done
 }
 ( s_old ) >"$s_d/old" 2>&1 </dev/null 9>&- & s_jobs="$s_jobs $!"; s_waits=$!
+# s_watch SECONDS ARGUMENT... is kubectl's wait.
+s_watch() { s_limit=$1; shift; s_run timeout $((s_limit + 5)) $KUBECTL -n "$NAMESPACE" wait --timeout="${s_limit}s" "$@"; }
+# s_tell APP prints `NAME ADDRESS PHASE[ Ready]: WHY` for its pods, and `event NAME WARNING`. What a kubelet may write is quoted: it must begin no line of its own.
+s_tell() {
+  s_run $KUBECTL -n "$NAMESPACE" get pods -l "app=$1" --request-timeout=10s \
+    -o go-template='{{range .items}}{{.metadata.name}} {{with .status.podIP}}{{.}}{{else}}-{{end}} {{urlquery .status.phase}}{{range .status.conditions}}{{if and (eq .type "Ready") (eq .status "True")}} Ready{{end}}{{end}}: {{with .status.reason}}{{urlquery .}} {{end}}{{with .status.message}}{{printf "%q" .}} {{end}}{{range .status.containerStatuses}}'"$STATE"'{{end}}{{"\n"}}{{end}}'
+  s_run $KUBECTL -n "$NAMESPACE" get events --field-selector=type=Warning --request-timeout=10s \
+    -o go-template='{{range .items}}event {{urlquery .involvedObject.name}}{{with .message}} {{printf "%q" .}}{{end}}{{"\n"}}{{end}}'
+}
+# Reads that. Succeeds where pods are not ready, their kubelets are at work on all of them without a complaint, and there is time for it.
+s_only_slow() {
+  awk -v grace="$GRACE" '$1 == "event" { if ($2 in missing) broken = 1; next }
+    $3 ~ /:$/ { missing[$1]; slow = 1; if (!/ ContainerCreating$/) broken = 1 }
+    END { exit broken || !slow || !grace }'
+}
+# s_comes APP SECONDS ARGUMENT... waits for what needs a pod of APP, and once more where that is only slow.
+s_comes() {
+  s_app=$1 s_for=$2
+  shift 2
+  s_watch "$s_for" "$@" || { s_tell "$s_app" | s_only_slow && s_watch "$GRACE" "$@"; }
+} >/dev/null 2>&1
 # s_await SECONDS POD...
 s_await() {
   : >"$s_d/ready"
@@ -82,24 +104,12 @@ s_await() {
     s_left=$((s_end - $(date +%s)))
   done
   [ "$s_left" -gt 0 ] || s_left=1
-  if [ $# -gt 0 ] && ! s_run timeout $((s_left + 5)) $KUBECTL -n "$NAMESPACE" wait --for=condition=Ready pods "$@" --timeout="${s_left}s" \
-      -o go-template='{{.metadata.name}} {{.status.podIP}}{{"\n"}}' >>"$s_d/ready" 2>&1
-  then
-    # What a kubelet may write is quoted: it must begin no line of its own.
-    s_run $KUBECTL -n "$NAMESPACE" get pods -l app=echo --request-timeout=10s \
-      -o go-template='{{range .items}}{{.metadata.name}} {{with .status.podIP}}{{.}}{{else}}-{{end}} {{urlquery .status.phase}}{{range .status.conditions}}{{if and (eq .type "Ready") (eq .status "True")}} Ready{{end}}{{end}}: {{with .status.reason}}{{urlquery .}} {{end}}{{with .status.message}}{{printf "%q" .}} {{end}}{{range .status.containerStatuses}}'"$STATE"'{{end}}{{"\n"}}{{end}}' >"$s_d/ready" 2>&1
-    s_run $KUBECTL -n "$NAMESPACE" get events --field-selector=type=Warning --request-timeout=10s \
-      -o go-template='{{range .items}}event {{urlquery .involvedObject.name}}{{with .message}} {{printf "%q" .}}{{end}}{{"\n"}}{{end}}' >>"$s_d/ready" 2>&1
-  fi
-}
-# Succeeds where pods are missing, and their kubelets are at work on all of them without a complaint.
-s_only_slow() {
-  awk '/^echo-[0-9]+ / && NF > 2 && !/ Ready: / { missing[$1]; slow = 1; if (!/ ContainerCreating$/) broken = 1 }
-    $1 == "event" && $2 in missing { broken = 1 }
-    END { exit broken || !slow }' "$s_d/ready"
+  [ $# -gt 0 ] || return 0
+  s_watch "$s_left" --for=condition=Ready pods "$@" -o go-template='{{.metadata.name}} {{.status.podIP}}{{"\n"}}' >>"$s_d/ready" 2>&1 ||
+    s_tell echo >"$s_d/ready" 2>&1
 }
 s_await "$PATIENCE" "$@"
-if [ "$GRACE" -gt 0 ] && s_only_slow; then s_await "$GRACE" "$@"; fi
+if s_only_slow <"$s_d/ready"; then s_await "$GRACE" "$@"; fi
 echo '@ready'; cat "$s_d/ready"
 s_pods=$(awk '/^echo-[0-9]+ / && (NF == 2 || / Ready: /) { print $1 }' "$s_d/ready")
 # Services lead nowhere before the controllers have written their endpoints.

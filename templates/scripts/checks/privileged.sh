@@ -1,5 +1,5 @@
 # Has a privileged pod made: `elsewhere CODE WORDS` and `here CODE WORDS` tell what the API server says of it in a namespace without labels and in the trial's own,
-# and `pod NODE ready` or `pod NODE unready PHASE ...` what became of it there. `s_pods` are those that run: their first one names the node; `s_d` is a directory.
+# and `pod NODE ready` or `pod NODE unready PHASE ...` what became of it there. It is work of observer.sh: the first of `s_pods` names the node.
 #
 # MANIFEST is the pod, and NAMESPACE the trial's; UNLABELLED is the other one. NODES has a line `POD NODE` for each of the trial's pods.
 # STATE is how a template tells why a container does not run.
@@ -18,7 +18,7 @@ s_here=$s_code
 # While the pod starts.
 s_create elsewhere -n "$UNLABELLED" --dry-run=server
 [ "$s_here" = 0 ] || exit 0
-if timeout $((PATIENCE + 5)) $KUBECTL -n "$NAMESPACE" wait --for=condition=Ready pod/privileged --timeout="${PATIENCE}s" >/dev/null 2>&1; then
+if s_comes privileged "$PATIENCE" --for=condition=Ready pod/privileged; then
   echo "pod $s_node ready"
 else
   $KUBECTL -n "$NAMESPACE" get pod privileged --request-timeout=10s \

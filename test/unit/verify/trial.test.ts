@@ -362,6 +362,17 @@ describe('the script that holds the trial’s namespace', () => {
     expect(await afterLateness(pods, events)).toBe(pods.split('\n')[0]);
   });
 
+  test.each([
+    ['', 'came'],
+    ['event other-1 "no plugin"', 'did not come'],
+  ])('gives the pod of a check that is late as much: with the events %j it %s', async (events, end) => {
+    const late = `case "$*" in *--timeout=7s*) exit 1 ;; *app=other*) echo 'other-1 - Pending:  ContainerCreating'; exit ;; *'get events'*) echo '${events}'; exit ;; esac`;
+    const { script } = await start(`${late}\n${working}`, { look: 's_comes other 7 pod/other-1 && echo came || echo did not come' });
+    expect(await untilOutput(script, '@finished')).toContain(`@work look\n${end}\n`);
+    script.stdin.end();
+    await script;
+  });
+
   test('does not wait once more without the time for it', async () => {
     expect(await afterLateness(creating, '', (text) => text.replace(/\bGRACE='?240'?/, 'GRACE=0'))).toBe(creating);
   });
