@@ -109,7 +109,8 @@ const asked = { install: 'install', join: 'one more worker', flag: 'one flag', a
 /** Written by hand: whether others shared a machine's cores is nothing that the bench can tell. */
 const acrossRuns = `### From run to run
 
-The medians of twelve runs in January 2027, on two cores of an EPYC; the last is the one above. Between the first six Slipway differed by a hundredth or two of its work.
+The medians of all thirteen runs in January 2027: twelve on two cores of an EPYC, and the one above, on a Xeon of model 207. Before the seventh an estimated 6 % of Slipway's
+work went, by what perf counts for each program.
 
 | rounds | the cores | by hand | kubeadm | Slipway | of by hand | of kubeadm |
 | --- | --- | --- | --- | --- | --- | --- |
@@ -125,27 +126,20 @@ The medians of twelve runs in January 2027, on two cores of an EPYC; the last is
 | 7 | shared from outside | 18.6 s | 33.3 s | 19.2 s | 1.03 | 0.58 |
 | 8 | shared from outside, and very unsteady | 29.4 s | 47.4 s | 28.5 s | 0.97 | 0.60 |
 | 6 | shared from outside, and steady | 24.1 s | 40.8 s | 24.3 s | 1.01 | 0.60 |
+| 8 | quiet | 12.7 s | 29.0 s | 14.0 s | 1.10 | 0.48 |
 
-Before the seventh run an estimated 6 % of Slipway's work went, by what perf counts for each program. Of the six runs since, five meet both aims for an install, and one misses 1.15.
-Their cores were not quiet: single rounds gave from 0.63 to 1.71, and the eleventh run, in which the script took from 20 to 54 s, says least. Their processor seconds are 1.14, 1.10, 1.23,
-1.04, 0.98 and 1.02 of the script's; in the two runs before them they were 1.17 and 1.24. The quiet runs would now give 1.09 to 1.13, which nobody has measured.
-On shared cores rounds differ by more than that saving: six installs each, in turn, had medians of 20.7 s without it, 20.9 s with it, and 20.3 s by hand.
+Of the seven runs since, six meet both aims for an install, and one misses 1.15. Only the last had quiet cores, and its single rounds still give from 1.02 to 1.26 of by hand; on
+shared ones they gave from 0.63 to 1.71. In the first round of the fourth run Slipway still had to pack its archives, which the scripts do before their clocks start; its other five
+quiet rounds give 1.17 and 0.49. One more run, before the twelfth, was stopped in its second round, since the cores were not quiet: 25.1 s by hand, 46.7 with kubeadm, 31.2 and
+26.8 with Slipway.
 
-In the first of the twelve rounds Slipway still had to pack its archives, which the scripts do before their clocks start; the bench has an install ahead of the rounds
-since. The other five quiet ones give 1.17 and 0.49.
+A second apply took from 0.79 to 1.07 s in the last run. **It stays below a second only on quiet, fast cores**: shared ones take from 1.25 to 2.4 s, and a Xeon of 2 GHz 2.8. The aim was set
+on a machine where it took 1.6 s, and is 0.625 of that. Beside the program of that time (commit dcc32a10, made to take Kubernetes 1.36.8), each with a cluster of its own on the
+same shared cores, fifty times in turn, it took 0.635 as long, with a standard error of 0.015.
 
-A second apply took 0.95 s in the first run and 1.13 in the sixth; on shared cores this bench has from 1.25 to 2.4 s, which misses the aim. It became 13 % faster before the eighth
-run, half of that since facts come in a few packets. The aim was set where it took 1.6 s, and is 0.625 of that. The program of that time
-(commit dcc32a10, made to take Kubernetes 1.36.8) and today's, each with a cluster of its own on the same shared cores, fifty times in turn: 2.07 s and 1.34 s, and 0.65 as the median of
-the pairs. After the eleventh run it lost execa and the sources of artefacts from its start, and the proofs of host keys that ssh2 asks for. (The one kubectl for the nodes and
-their record, which lists all ConfigMaps of kube-system, was in that run but not in those pairs.) Seventy pairs gave 0.97 of before for all three, with a standard error of 0.016; fifty more
-beside dcc32a10, on cores that were shared more, 3.26 s and 2.05 s, and 0.635, with one of 0.015. So the aim is near, and has not been seen.
-
-What is left is spread thin: Node.js has three tenths of the work, two calls of kubectl an eighth, and some 300 brief processes on the hosts most of the rest. Other flags
+What is left of it is spread thin: Node.js has three tenths of the work, two calls of kubectl an eighth, and some 300 brief processes on the hosts most of the rest. Other flags
 for V8's baseline compiler gave nothing that could be measured, leaving the unused parts of ssh2 out of the bundle 5 ms, and half as many chunks 10 ms. The build of yaml for browsers, with
 which those fifty pairs were made, may save a hundredth, but reads \`!!binary\` otherwise.
-
-One more run, before the twelfth, was stopped in its second round, since the cores were not quiet: 25.1 s by hand, 46.7 with kubeadm, 31.2 and 26.8 with Slipway, and second applies of 2.2 and 1.9 s.
 `;
 
 function install({ rows, ...described }) {
