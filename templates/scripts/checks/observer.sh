@@ -77,17 +77,17 @@ s_tell() {
   s_run $KUBECTL -n "$NAMESPACE" get events --field-selector=type=Warning --request-timeout=10s \
     -o go-template='{{range .items}}event {{urlquery .involvedObject.name}}{{with .message}} {{printf "%q" .}}{{end}}{{"\n"}}{{end}}'
 }
-# Reads that. Succeeds where pods are not ready, their kubelets are at work on all of them without a complaint, and there is time for it.
+# Reads that. Succeeds where pods are not ready, and their kubelets are at work on all of them without a complaint.
 s_only_slow() {
-  awk -v grace="$GRACE" '$1 == "event" { if ($2 in missing) broken = 1; next }
+  awk '$1 == "event" { if ($2 in missing) broken = 1; next }
     $3 ~ /:$/ { missing[$1]; slow = 1; if (!/ ContainerCreating$/) broken = 1 }
-    END { exit broken || !slow || !grace }'
+    END { exit broken || !slow }'
 }
 # s_comes APP SECONDS ARGUMENT... waits for what needs a pod of APP, and once more where that is only slow.
 s_comes() {
   s_app=$1 s_for=$2
   shift 2
-  s_watch "$s_for" "$@" || { s_tell "$s_app" | s_only_slow && s_watch "$GRACE" "$@"; }
+  s_watch "$s_for" "$@" || { [ "$GRACE" -gt 0 ] && s_tell "$s_app" | s_only_slow && s_watch "$GRACE" "$@"; }
 } >/dev/null 2>&1
 # s_await SECONDS POD...
 s_await() {
@@ -109,7 +109,7 @@ s_await() {
     s_tell echo >"$s_d/ready" 2>&1
 }
 s_await "$PATIENCE" "$@"
-if s_only_slow <"$s_d/ready"; then s_await "$GRACE" "$@"; fi
+if [ "$GRACE" -gt 0 ] && s_only_slow <"$s_d/ready"; then s_await "$GRACE" "$@"; fi
 echo '@ready'; cat "$s_d/ready"
 s_pods=$(awk '/^echo-[0-9]+ / && (NF == 2 || / Ready: /) { print $1 }' "$s_d/ready")
 # Services lead nowhere before the controllers have written their endpoints.
