@@ -133,9 +133,9 @@ shared ones they gave from 0.63 to 1.71. In the first round of the fourth run Sl
 quiet rounds give 1.17 and 0.49. One more run, before the twelfth, was stopped in its second round, since the cores were not quiet: 25.1 s by hand, 46.7 with kubeadm, 31.2 and
 26.8 with Slipway.
 
-A second apply took from 0.79 to 1.07 s in the last run. **It stays below a second only on quiet, fast cores**: shared ones take from 1.25 to 2.4 s, and a Xeon of 2 GHz 2.8. The aim was set
+A second apply took from 0.79 to 1.07 s in the last run. **Its median is below a second only on quiet, fast cores**: the sixth run had 1.13 s, shared cores take from 1.25 to 2.4 s, and a Xeon of 2 GHz 2.8. The aim was set
 on a machine where it took 1.6 s, and is 0.625 of that. Beside the program of that time (commit dcc32a10, made to take Kubernetes 1.36.8), each with a cluster of its own on the
-same shared cores, fifty times in turn, it took 0.635 as long, with a standard error of 0.015.
+same shared cores, fifty times in turn, it took 0.635 as long, with a standard error of 0.015; fifty earlier pairs had given 0.65.
 
 What is left of it is spread thin: Node.js has three tenths of the work, two calls of kubectl an eighth, and some 300 brief processes on the hosts most of the rest. Other flags
 for V8's baseline compiler gave nothing that could be measured, leaving the unused parts of ssh2 out of the bundle 5 ms, and half as many chunks 10 ms. The build of yaml for browsers, with
