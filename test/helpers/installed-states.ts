@@ -10,7 +10,7 @@ import { ENDPOINT_PROBE } from '../../src/phases/api-endpoint.ts';
 import type { Context } from '../../src/phases/context/context.ts';
 import { MEMBERS_PROBE } from '../../src/view/members.ts';
 
-/** Every host as the plan leaves it, where everything was issued and fetched. The suite lab/install holds it against real hosts. */
+/** Every host as the plan leaves it, where everything was issued and fetched. The suite areas/install/install holds it against real hosts. */
 export function installedStates(known: Context): Record<string, HostState> {
   const issued = Object.fromEntries(
     known.cluster.hosts.map((host) => [

@@ -1,0 +1,4 @@
+import { describe } from '@jest/globals';
+import { firewallTests } from '../../helpers/firewalls.ts';
+
+describe('firewalls', () => firewallTests('firewalls', 'bookworm'));
