@@ -1,4 +1,4 @@
-/** Tests run as native ES modules; swc strips the types and tsc checks them in `npm run check`. */
+/** Tests run as native ES modules; swc strips their types. */
 const common = {
   testEnvironment: '<rootDir>/test/environment.mjs',
   extensionsToTreatAsEsm: ['.ts'],
@@ -14,10 +14,12 @@ const common = {
 export default {
   // Milliseconds; a test that takes longer hangs, even on a machine with much else to do. Jest reads it here only, not in a project.
   testTimeout: 60_000,
-  projects: ['unit', 'integration', 'lab', 'soak'].map((level) => ({
-    ...common,
-    displayName: level,
-    rootDir: import.meta.dirname,
-    testMatch: [`<rootDir>/test/${level}/**/*.test.ts`],
-  })),
+  projects: Object.entries({ unit: 'unit', integration: 'integration', core: 'core', area: 'areas', soak: 'soak' }).map(
+    ([level, folder]) => ({
+      ...common,
+      displayName: level,
+      rootDir: import.meta.dirname,
+      testMatch: [`<rootDir>/test/${folder}/**/*.test.ts`],
+    }),
+  ),
 };

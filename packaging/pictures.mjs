@@ -14,7 +14,7 @@ const lab = 'pictures';
 /** GitHub shows what is larger late, and some readers never. */
 const LIMIT = 200_000;
 
-await prepareLab(['lab']);
+await prepareLab(['core']);
 const scratch = mkdtempSync(join(tmpdir(), 'slipway-pictures-'));
 const [directory, bin] = [join(scratch, 'prod'), join(scratch, 'bin')];
 mkdirSync(directory);

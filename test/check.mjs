@@ -1,21 +1,16 @@
-// npm run check: types, lint, format, shellcheck, and whether generated files are fresh. Runs all of them and fails if one does.
-import { installDependencies, installPackages, requireNode, root, step } from './setup.mjs';
+// npm run check: the type checker on the source, the linter and the formatter on all code, and whether generated files are current. Runs all of them.
+import { installDependencies, requireNode, root, step } from './setup.mjs';
 
 requireNode();
 await installDependencies();
-await installPackages(['check']);
 const { $ } = await import('zx');
 const run = $({ cwd: root, stdio: 'inherit', nothrow: true, preferLocal: true });
-const cache = 'node_modules/.cache';
-const jest = ['--experimental-vm-modules', '--disable-warning=ExperimentalWarning', 'node_modules/jest/bin/jest.js'];
 
 const checks = [
-  ['types', () => run`tsc --noEmit -p .`],
+  // Compiling also gives test/generate.mjs the modules that it imports.
+  ['types', () => run`tsc -p tsconfig.build.json`],
   ['lint', () => run`eslint . --max-warnings 0`],
-  ['format', () => run`prettier . --check --cache --cache-location ${cache}/formatted --log-level warn`],
-  // Which scripts hosts get only a plan tells.
-  ['shell scripts', () => run`${process.execPath} ${jest} --selectProjects unit --silent -- test/unit/repo/shellcheck.test.ts`],
-  ['build, for what is generated', () => run`tsc -p tsconfig.build.json`],
+  ['format', () => run`prettier . --check --cache --cache-location node_modules/.cache/formatted --log-level warn`],
   ['generated files', () => run`${process.execPath} test/generate.mjs --check`],
 ];
 

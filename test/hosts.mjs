@@ -1,24 +1,18 @@
-// What tests on hosts need beside the program, as a process of its own: `npm test` gives it the processor time that other tests leave.
-// Without an argument: what all suites need. `early`: also the image of a virtual machine. `late`: what the late suites need, which is metrics-server and the
-// minor before. `ahead`: the same while suites are running, on a machine where it takes nothing from them.
-import { inSpareTime } from './pace.mjs';
+// node test/hosts.mjs [NEED...]: prepares the binaries and images of a default cluster, and the needs that test/areas.mjs names.
+// It is a process of its own so that test/run.mjs can give it a low priority.
 import { makeRoomHere } from './room.mjs';
-import { fetchBinaries, makeLabImage, tellFailure } from './setup.mjs';
+import { fetchBinaries, makeLabImages, tellFailure } from './setup.mjs';
 
-const early = ({ vm }) => Promise.all([fetchBinaries(), makeLabImage({ vm })]);
+const needs = new Set(process.argv.slice(2));
 
-async function late() {
-  await fetchBinaries({ optional: true });
-  await fetchBinaries({ before: true });
+async function binaries() {
+  await fetchBinaries({ optional: needs.has('metrics-server') });
+  if (needs.has('previous-minor')) await fetchBinaries({ before: true });
 }
 
 try {
-  const part = process.argv[2];
-  if (part === 'ahead') await inSpareTime(late);
-  else {
-    await (part === 'late' ? late() : early({ vm: part === 'early' && process.arch === 'x64' }));
-    await makeRoomHere();
-  }
+  await Promise.all([binaries(), makeLabImages({ releases: needs.has('debian-releases'), vm: needs.has('virtual-machine') })]);
+  await makeRoomHere();
 } catch (error) {
   tellFailure(error);
   process.exitCode = 1;

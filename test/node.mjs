@@ -1,11 +1,11 @@
 // npm run test:node [-- MAJOR...] [JEST ARGUMENT...]: unit and integration tests with each Node.js that Slipway runs on, and a table of what passed.
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nodeDirectory, nodeVersions } from '../packaging/node.mjs';
 import { build, installDependencies, installPackages, root, useGoModules } from './setup.mjs';
-import { countsOf, failuresOf, verdict } from './totals.mjs';
+import { countsOf, failuresOf, readReport, verdict } from './totals.mjs';
 
 const words = process.argv.slice(2);
 const first = words.findIndex((word) => !/^\d+$/.test(word));
@@ -43,7 +43,7 @@ for (const version of versions) {
   // Programs that tests start find the same one.
   const env = { ...process.env, PATH: `${bin}:${process.env.PATH}` };
   const { status } = spawnSync(join(bin, 'node'), [...flags, ...options], { cwd: root, env, stdio: ['ignore', 'ignore', 'inherit'] });
-  const report = reportIn(file);
+  const report = readReport(file);
   for (const failure of failuresOf(report)) console.log(failure);
   rows.push({ version, counts: countsOf(report, status) });
 }
@@ -56,12 +56,3 @@ for (const { version, counts } of rows)
 const { line, exitCode } = verdict(rows.map(({ counts }) => counts));
 process.exitCode = exitCode;
 console.log(line);
-
-/** undefined when Jest ended before it could write one. */
-function reportIn(file) {
-  try {
-    return JSON.parse(readFileSync(file, 'utf8'));
-  } catch {
-    return undefined;
-  }
-}

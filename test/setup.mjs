@@ -5,9 +5,8 @@ import { join } from 'node:path';
 
 export const root = join(import.meta.dirname, '..');
 
-/** What each level needs of the machine. */
+/** The Debian packages of each level of tests, and of each need in test/areas.mjs. */
 const packages = {
-  check: ['shellcheck'],
   unit: ['acl', 'openssl', 'zstd', 'openssh-client', 'busybox', 'shellcheck', 'rust-coreutils'],
   integration: [
     'busybox',
@@ -29,9 +28,11 @@ const packages = {
   demo: ['mmdebstrap', 'systemd-container', 'debian-archive-keyring', 'iproute2', 'iptables', 'openssh-client', 'zstd'],
 };
 packages.integration.push(...packages.go);
-packages.lab = [...packages.demo, ...packages.integration, 'e2fsprogs', 'qemu-system-x86'];
-packages.soak = [...packages.lab, 'chromium'];
-packages.bench = [...packages.lab, 'acct'];
+packages.core = [...packages.demo, ...packages.integration];
+packages.area = [...packages.core, 'e2fsprogs'];
+packages['virtual-machine'] = ['e2fsprogs', 'qemu-system-x86'];
+packages.soak = [...packages.area, ...packages['virtual-machine'], 'chromium'];
+packages.bench = [...packages.area, 'acct'];
 
 /** Says what is being done, and afterwards how long it took. */
 export async function step(title, work) {
@@ -145,12 +146,16 @@ export async function fetchBinaries({ optional = false, before = false } = {}) {
   );
 }
 
-/** The root file systems of lab hosts, made from the machine's own Debian mirror into the user's cache. `vm`: also that of virtual machines. */
-export async function makeLabImage({ vm = false } = {}) {
+/** Caches the root file systems of lab hosts, made from this machine's Debian mirror: bookworm, and on request other releases and the virtual machine. */
+export async function makeLabImages({ releases = false, vm = false } = {}) {
   const { image } = await import('../dist/src/lab/image.js');
   await step('the images of lab hosts', async () => {
-    const bare = ['bookworm', 'bullseye', 'trixie'].map((release) => ({ release }));
-    const kinds = [...bare, { release: 'bookworm', packages: ['haproxy'] }, ...(vm ? [{ release: 'bookworm', vm }] : [])];
+    const kinds = [
+      { release: 'bookworm' },
+      { release: 'bookworm', packages: ['haproxy'] },
+      ...(releases ? [{ release: 'bullseye' }, { release: 'trixie' }] : []),
+      ...(vm ? [{ release: 'bookworm', vm }] : []),
+    ];
     for (const kind of kinds) await image(kind, (text) => console.log(`   ${text}`));
   });
 }
@@ -162,7 +167,7 @@ export async function prepareLab(levels) {
   await installPackages(levels);
   await build();
   await fetchBinaries();
-  await makeLabImage();
+  await makeLabImages();
 }
 
 /** The same without what only tests need, and with nothing done to a machine that cannot make hosts. `lab up` makes the one image that it takes. */

@@ -1,18 +1,17 @@
 // The arithmetic of npm test, apart from what it runs.
 
+import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
+import { onHosts } from './selection.mjs';
 
-export const knownLevels = ['unit', 'integration', 'lab', 'soak'];
-export const onHosts = ['lab', 'soak'];
-
-/** Levels come first on the command line, then perhaps `--changed REVISION`; everything after them goes to Jest. */
-export function readArguments(words) {
-  const first = words.findIndex((word) => !knownLevels.includes(word));
-  const levels = first === -1 ? words : words.slice(0, first);
-  const rest = first === -1 ? [] : words.slice(first);
-  const [changed, jestArguments] = rest[0] === '--changed' ? [rest[1] ?? 'HEAD', rest.slice(2)] : [undefined, rest];
-  return { levels: levels.length > 0 ? levels : ['unit', 'integration', 'lab'], changed, jestArguments };
+/** Jest's JSON report, or undefined if Jest ended before it could write one. */
+export function readReport(file) {
+  try {
+    return JSON.parse(readFileSync(file, 'utf8'));
+  } catch {
+    return undefined;
+  }
 }
 
 /** Counts of one Jest run from its JSON report. A file that cannot be loaded, and a Jest that fails without a failed test, count as one failure each. */
@@ -37,7 +36,7 @@ export function verdict(counts) {
 }
 
 /**
- * One row for each file of tests: its seconds, its tests, and what it made. `made` has lines like `/repo/test/lab/a.test.ts installation`, which
+ * One row for each file of tests: its seconds, its tests, and what it made. `made` has lines like `/repo/test/core/a.test.ts installation`, which
  * the helpers write.
  */
 export function suitesOf(report, made) {

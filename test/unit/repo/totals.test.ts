@@ -1,4 +1,3 @@
-import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { packageRoot } from '../../../src/base/package-root.ts';
@@ -16,10 +15,9 @@ interface Suite {
   restored: number;
   installations: number;
 }
-const { countsOf, failuresOf, readArguments, suitesOf, table, verdict } = (await import(join(packageRoot(), 'test/totals.mjs'))) as {
+const { countsOf, failuresOf, suitesOf, table, verdict } = (await import(join(packageRoot(), 'test/totals.mjs'))) as {
   countsOf: (report: object | undefined, exitCode: number) => Counts;
   failuresOf: (report: object | undefined) => string[];
-  readArguments: (words: string[]) => { levels: string[]; changed: string | undefined; jestArguments: string[] };
   suitesOf: (report: object | undefined, made: string) => Suite[];
   table: (suites: (Suite & { level: string })[]) => string;
   verdict: (counts: Counts[]) => { line: string; exitCode: number };
@@ -46,32 +44,21 @@ describe('the verdict of npm test', () => {
   });
 });
 
-test('levels come first on the command line, the rest is for jest', () => {
-  expect(readArguments([])).toEqual({ levels: ['unit', 'integration', 'lab'], changed: undefined, jestArguments: [] });
-  expect(readArguments(['unit', 'lab', '-t', 'lab'])).toEqual({
-    levels: ['unit', 'lab'],
-    changed: undefined,
-    jestArguments: ['-t', 'lab'],
-  });
-  expect(readArguments(['lab', '--changed', 'main', '-t', 'x'])).toEqual({ levels: ['lab'], changed: 'main', jestArguments: ['-t', 'x'] });
-  expect(readArguments(['test/unit/pki']).jestArguments).toEqual(['test/unit/pki']);
-});
-
 test('the table has a row for each suite on hosts with what it made, and one for each level', () => {
   const ran = {
     testResults: [
-      { name: '/repo/test/lab/a.test.ts', startTime: 1000, endTime: 61_400, assertionResults: [{}, {}] },
-      { name: '/repo/test/lab/b.test.ts', startTime: 61_400, endTime: 70_000, assertionResults: [{}] },
+      { name: '/repo/test/core/a.test.ts', startTime: 1000, endTime: 61_400, assertionResults: [{}, {}] },
+      { name: '/repo/test/core/b.test.ts', startTime: 61_400, endTime: 70_000, assertionResults: [{}] },
     ],
   };
-  const made = '/repo/test/lab/a.test.ts lab\n/repo/test/lab/a.test.ts installation\n/repo/test/lab/b.test.ts restored\n';
-  const suites = suitesOf(ran, made).map((suite) => ({ level: 'lab', ...suite }));
+  const made = '/repo/test/core/a.test.ts lab\n/repo/test/core/a.test.ts installation\n/repo/test/core/b.test.ts restored\n';
+  const suites = suitesOf(ran, made).map((suite) => ({ level: 'core', ...suite }));
   const lines = table([...suites, { level: 'unit', name: 'c', seconds: 3, tests: 40, labs: 0, restored: 0, installations: 0 }]).split('\n');
   expect(lines.map((line) => line.split(/ {2,}/).join('|'))).toEqual([
     'suite|seconds|tests|labs|restored|installations',
     'a|60|2|1|0|1',
     'b|9|1|0|1|0',
-    'all of lab|69|3|1|1|1',
+    'all of core|69|3|1|1|1',
     'all of unit|3|40|0|0|0',
   ]);
   expect(suitesOf(undefined, '')).toEqual([]);
@@ -82,7 +69,7 @@ test('what failed is told again at the end, with how its message begins', () => 
   const ran = {
     testResults: [
       {
-        name: '/repo/test/lab/a.test.ts',
+        name: '/repo/test/core/a.test.ts',
         status: 'failed',
         message: '',
         assertionResults: [
@@ -90,8 +77,8 @@ test('what failed is told again at the end, with how its message begins', () => 
           { status: 'failed', fullName: 'a breaks', failureMessages },
         ],
       },
-      { name: '/repo/test/lab/b.test.ts', status: 'failed', message: 'cannot find module', assertionResults: [] },
-      { name: '/repo/test/lab/c.test.ts', status: 'passed', message: '', assertionResults: [] },
+      { name: '/repo/test/core/b.test.ts', status: 'failed', message: 'cannot find module', assertionResults: [] },
+      { name: '/repo/test/core/c.test.ts', status: 'passed', message: '', assertionResults: [] },
     ],
   };
   const [a, b, ...others] = failuresOf(ran);
@@ -99,37 +86,6 @@ test('what failed is told again at the end, with how its message begins', () => 
   expect(a!.split('\n').at(-1)).toBe('  ... and 11 lines more');
   expect([b, ...others]).toEqual(['FAILED b.test.ts › could not be run\n  cannot find module']);
   expect(failuresOf(undefined)).toEqual([]);
-});
-
-const { areFollowed, labRounds, labSuites, labSuitesFor } = (await import(join(packageRoot(), 'test/suites.mjs'))) as {
-  areFollowed: (files: string[]) => boolean;
-  labRounds: (atATime: number) => [string[], string[]];
-  labSuites: string[];
-  labSuitesFor: (files: string[]) => string[];
-};
-
-test('a change of one suite concerns that one, of the documentation none, and of anything else all', () => {
-  expect(labSuitesFor(['test/lab/reset.test.ts', 'docs/reset.md', 'README.md'])).toEqual(['reset']);
-  expect(labSuitesFor(['docs/reset.md', 'test/unit/repo/totals.test.ts'])).toEqual([]);
-  expect(labSuitesFor(['test/lab/reset.test.ts', 'templates/kubelet/config.yaml.hbs'])).toEqual(labSuites);
-  expect(labSuitesFor(['docs/security.md'])).toEqual(['install']);
-});
-
-test('imports decide which other tests run only where nothing but tests have changed', () => {
-  expect(areFollowed(['test/unit/repo/totals.test.ts', 'test/helpers/lab.ts'])).toBe(true);
-  for (const file of ['templates/forwarding/apply.sh.hbs', 'bin/load.js', 'docs/errors.md', 'src/cli/main.ts'])
-    expect(areFollowed([file])).toBe(false);
-});
-
-test('the list of suites on hosts has all of them', async () => {
-  const files = (await readdir(join(packageRoot(), 'test/lab'))).flatMap((name) => /^(.+)\.test\.ts$/.exec(name)?.[1] ?? []);
-  expect([...labSuites].sort()).toEqual(files.sort());
-});
-
-test('the suite with three control planes ends a round only of two at a time, and none is lost by that', () => {
-  expect(labRounds(2)[0].at(-1)).toBe('join-remove');
-  expect(labRounds(3).map((round) => round.at(-1))).not.toContain('join-remove');
-  for (const atATime of [2, 3]) expect(labRounds(atATime).flat().toSorted()).toEqual(labSuites.toSorted());
 });
 
 test('three suites run at a time where processors and memory are enough for it, and never more', async () => {
