@@ -5,6 +5,7 @@ import { parse, stringify } from 'yaml';
 import * as z from 'zod';
 import { sha256Of } from '../base/digest.ts';
 import { codeOf, SlipwayError, messageOf } from '../base/errors.ts';
+import { formats, refuseNewer } from '../formats/versions.ts';
 import { formatLock } from './lock-file.ts';
 import { lockedArtefactSchema, plainName, sha256 } from './schema.ts';
 import { BLOCK, bytesOf, header, padded, tar, type Bytes, type TarEntry } from './tar.ts';
@@ -32,7 +33,7 @@ const MODE = 0o644;
 const CONTENTS_LIMIT = 16 << 20;
 
 const contentsSchema = z.strictObject({
-  version: z.literal(1),
+  version: z.literal(formats.bundle.version),
   artifacts: z.array(lockedArtefactSchema),
   members: z.array(z.strictObject({ name: plainName, size: z.int().nonnegative(), sha256 })),
 });
@@ -149,6 +150,8 @@ async function readHead(path: string): Promise<{ contents: Contents; end: number
 }
 
 function parseContents(text: string, path: string): Contents {
+  // The version is the first line, so that it can be read whatever a newer format does with the rest.
+  refuseNewer(formats.bundle, Number(/^version: (\d+)$/m.exec(text)?.[1] ?? 0), { file: path });
   const at = text.lastIndexOf('digest: ');
   const said = text.slice(0, Math.max(at, 0));
   const digest = sha256Of(said);
@@ -156,7 +159,7 @@ function parseContents(text: string, path: string): Contents {
   const { data, error } = contentsSchema.safeParse(parse(said));
   if (data) return { artifacts: data.artifacts, members: data.members, digest };
   const issue = error.issues[0]!;
-  throw bundleInvalid(path, `${CONTENTS}: ${issue.path.join('.')}: ${issue.message}; another version of Slipway may have made it`);
+  throw bundleInvalid(path, `${CONTENTS}: ${issue.path.join('.')}: ${issue.message}`);
 }
 
 export function bundleInvalid(path: string, evidence: string): SlipwayError {

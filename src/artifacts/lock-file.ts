@@ -4,6 +4,7 @@ import { SlipwayError, SlipwayErrors, messageOf } from '../base/errors.ts';
 import { unlessMissing } from '../base/files.ts';
 import { oncePerText } from '../base/once.ts';
 import { andMore } from '../base/words.ts';
+import { formats, refuseNewer, versionIn } from '../formats/versions.ts';
 import { writeFileDurably } from './files.ts';
 import { lockedIn } from './locked.ts';
 import { lockSchema } from './schema.ts';
@@ -28,7 +29,7 @@ export async function readLock(path: string): Promise<Lock> {
 /** A run looks at its lock several times, and seldom finds another. */
 const lockOf = oncePerText((path) => oncePerText((text) => parseLock(text, path)));
 
-/** Throws ARTIFACT_LOCK_INVALID (usage); `file` is named in the error. */
+/** Throws ARTIFACT_LOCK_INVALID (usage) and ARTIFACT_LOCK_TOO_NEW (refused); `file` is named in the error. */
 export function parseLock(text: string, file: string): Lock {
   const lineCounter = new LineCounter();
   const document = parseDocument(text, { lineCounter });
@@ -44,7 +45,9 @@ export function parseLock(text: string, file: string): Lock {
   const [problem] = document.errors;
   if (problem) throw invalid(problem.message.split('\n')[0]!, problem.pos[0]);
 
-  const { data, error } = lockSchema.safeParse(document.toJS());
+  const value: unknown = document.toJS();
+  refuseNewer(formats.lock, versionIn(value), { file });
+  const { data, error } = lockSchema.safeParse(value);
   if (data) return data;
   const issue = error.issues[0]!;
   const path = issue.path.filter((key) => typeof key !== 'symbol');

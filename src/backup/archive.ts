@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { BLOCK, bytesOf, header, padded, tar, type Bytes } from '../artifacts/tar.ts';
 import { sha256Of } from '../base/digest.ts';
 import { SlipwayError, isSlipwayError, messageOf } from '../base/errors.ts';
+import { formats, refuseNewer, versionIn } from '../formats/versions.ts';
 import { writePrivateFile } from '../pki/private-files.ts';
 import { damaged } from './damaged.ts';
 import { decrypted, encrypted, sealedBytes, sealedFile, unlock, type FileKey, type Keys, type Lock, type Sealed } from './encryption.ts';
@@ -23,7 +24,7 @@ const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
 const fileSchema = z.strictObject({ name: z.string().regex(/^\w[\w.-]*(\/\w[\w.-]*)*$/), size: z.int().nonnegative(), sha256 });
 
 const manifestSchema = z.strictObject({
-  version: z.literal(1),
+  version: z.literal(formats.backup.version),
   /** The name of the cluster, and its id: see docs/identity.md. */
   cluster: z.string(),
   id: z.string().regex(/^[0-9a-f]{32}$/),
@@ -62,7 +63,7 @@ export async function sealed({ manifest, members, lock }: Contents): Promise<Asy
   const files = members
     .map(({ name, size, sha256: digest }) => ({ name, size, sha256: digest }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
-  const text = `${JSON.stringify({ version: 1, ...manifest, files } satisfies Manifest, null, 2)}\n`;
+  const text = `${JSON.stringify({ version: formats.backup.version, ...manifest, files } satisfies Manifest, null, 2)}\n`;
   const entries = [memberOf(MANIFEST, text), ...members.map(asAnnounced)];
   return encrypted(tar(entries.map(({ name, ...content }) => ({ name, mode: MODE, content }))).read(), lock);
 }
@@ -202,14 +203,7 @@ async function readManifest(source: Reader, path: string): Promise<Manifest> {
   } catch (cause) {
     throw foreign(cause);
   }
-  const { version } = z.looseObject({ version: z.unknown() }).parse(document);
-  if (typeof version === 'number' && version > 1)
-    throw new SlipwayError(`${path} was written by a newer Slipway (format ${version})`, {
-      code: 'BACKUP_TOO_NEW',
-      category: 'refused',
-      where: { file: path },
-      hint: 'Use the version of Slipway that wrote it, or a newer one.',
-    });
+  refuseNewer(formats.backup, versionIn(document), { file: path });
   const { data, error } = manifestSchema.safeParse(document);
   if (!data) throw damaged(path, z.prettifyError(error), error);
   return data;

@@ -1,3 +1,4 @@
+import { formats } from '../formats/versions.ts';
 import type { Component } from './component.ts';
 import { clusterAdmins, flannelGroup, superAdmins } from './groups.ts';
 import { isControlPlane } from './topology.ts';
@@ -22,7 +23,7 @@ export const cluster: Component = {
         name: 'identity',
         summary: "write the cluster's id into it",
         template: 'cluster/identity.yaml.hbs',
-        data: {},
+        data: { format: formats.clusterRecords.version },
         filledFrom: ['document:cluster-id'],
       },
       {

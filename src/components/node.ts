@@ -1,3 +1,4 @@
+import { RETIRED_HOST_FILES } from '../formats/migrations.ts';
 import type { Component, Declaration } from './component.ts';
 import { BIN, isNode, PKI, TOOLS, UNITS } from './topology.ts';
 
@@ -17,8 +18,6 @@ export const sysctls: Readonly<Record<string, string>> = {
 
 /** Sorts behind what hardening guides and distributions have: the last file that sets a parameter wins at boot. */
 export const SYSCTL_FILE = '/etc/sysctl.d/zz-slipway.conf';
-/** What it was called before 0.1.0. */
-export const FORMER_SYSCTL_FILE = '/etc/sysctl.d/90-slipway.conf';
 
 /** By a link to nowhere it is masked: whatever makes swap at boot (fstab, units, zram-generator, partitions of that type) is started for it. */
 const SWAP_TARGET = `${UNITS}/swap.target`;
@@ -53,6 +52,6 @@ export const node: Component = {
   sharedPaths: ['/opt/slipway'],
   summary: 'The directories that several components share, and the kernel settings of nodes.',
   runsOn: () => true,
-  ownedPaths: ['/etc/kubernetes', '/etc/slipway', SYSCTL_FILE, FORMER_SYSCTL_FILE, '/etc/modules-load.d/slipway.conf', SWAP_TARGET],
+  ownedPaths: ['/etc/kubernetes', '/etc/slipway', SYSCTL_FILE, ...RETIRED_HOST_FILES, '/etc/modules-load.d/slipway.conf', SWAP_TARGET],
   declare: ({ host }) => (isNode(host) ? OF_NODES : { directories: DIRECTORIES }),
 };

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { API_VERSION } from '../base/api-version.ts';
 import { messageOf } from '../base/errors.ts';
+import { migrateClusterFile } from '../formats/migrations.ts';
 import type { Cluster } from './cluster.ts';
 import { readDocument } from './document.ts';
 import { show, toProblems, valueAt, withoutEchoes } from './issues.ts';
@@ -28,6 +29,7 @@ export function parseCluster(text: string, path: string): LoadedCluster {
   const value = withoutOwnKeys(whole);
   const foreign = foreignFile(value);
   if (foreign.length > 0) throw problemsError(foreign, path, locate);
+  migrateClusterFile(value);
   const unread = readCorefile(value, path);
   // A schema that is used once is not worth compiling.
   const parsed = clusterFileSchema.safeParse(value, { jitless: true });

@@ -50,6 +50,8 @@ export interface Facts {
   unmounted?: readonly string[] | undefined;
   /** The version of Slipway that has last changed something here. */
   changedBy?: string | undefined;
+  /** The format version of Slipway's records in /var/lib/slipway. Missing: the host has none. */
+  recordsVersion?: number | undefined;
   /** The host's clock, and the operator's at the moment the line arrived: their difference is the skew within one round trip. */
   clock: { host: number; operator: number };
   interfaces: readonly { name: string; mac: string; mtu: number; up: boolean; addresses: readonly { address: string; prefix: number }[] }[];

@@ -141,6 +141,7 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
     cgroupDriver: (['systemd', 'cgroupfs'] as const).find((driver) => driver === values.get('driver')),
     containerdBeside: isBeside(section('cluster'), leftovers),
     cluster: readCluster(section('cluster')),
+    recordsVersion: readRecordsVersion(section('cluster')),
     leftovers,
   };
 }
@@ -149,6 +150,11 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
 function isBeside(recorded: readonly string[], leftovers: Facts['leftovers']): boolean {
   const ours = recorded.find((line) => line.includes('containerd.service'));
   return ours === undefined ? leftovers.some(({ of }) => of === 'containerd') : ours.includes('slipway-');
+}
+
+function readRecordsVersion(lines: readonly string[]): number | undefined {
+  const [version] = lines.flatMap((line) => /^"version" *: *(\d{1,9})$/.exec(line)?.[1] ?? []);
+  return version === undefined ? undefined : Number(version);
 }
 
 function readCluster(lines: readonly string[]): ClusterTraces | undefined {

@@ -4,6 +4,7 @@ import writeFileAtomic from 'write-file-atomic';
 import { SlipwayError } from '../base/errors.ts';
 import { unlessMissing } from '../base/files.ts';
 import type { Role } from '../config/cluster.ts';
+import { formats, refuseNewer } from '../formats/versions.ts';
 import { checkName } from './names.ts';
 import { labRoot, stateRoot } from './paths.ts';
 
@@ -57,7 +58,10 @@ function recordFile(name: string): string {
 
 export async function readRecord(name: string): Promise<LabRecord | undefined> {
   const text = await unlessMissing(readFile(recordFile(name), 'utf8'));
-  return text === undefined ? undefined : (JSON.parse(text) as LabRecord);
+  if (text === undefined) return undefined;
+  const record = JSON.parse(text) as LabRecord;
+  refuseNewer(formats.lab, record.format, { file: recordFile(name) });
+  return record;
 }
 
 export async function writeRecord(record: LabRecord): Promise<void> {

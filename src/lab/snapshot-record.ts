@@ -2,6 +2,7 @@ import { readFile, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { SlipwayError } from '../base/errors.ts';
 import { unlessMissing } from '../base/files.ts';
+import { formats, refuseNewer } from '../formats/versions.ts';
 import { checkLabel } from './names.ts';
 import { snapshotRoot, snapshotsRoot } from './paths.ts';
 import type { LabRecord } from './record.ts';
@@ -36,6 +37,7 @@ export async function readSnapshots(): Promise<SnapshotRecord[]> {
 export async function requireSnapshot(label: string): Promise<SnapshotRecord> {
   checkLabel(label);
   const record = await readSnapshot(label);
+  refuseNewer(formats.lab, record?.format, { file: snapshotFile(snapshotRoot(label)) });
   if (record !== undefined) return record;
   const labels = (await readSnapshots()).map((each) => each.label);
   throw new SlipwayError(`there is no snapshot "${label}" on this machine`, {

@@ -6,6 +6,7 @@ import { etcdStore, flannelConfig } from '../components/flanneld.ts';
 import { etcdMembers, leasesInEtcd } from '../components/topology.ts';
 import type { Phase } from '../engine/phase.ts';
 import type { Desired } from '../engine/step.ts';
+import { retiredFlannelGrant } from '../formats/migrations.ts';
 import { isBare, type Context } from './context/context.ts';
 import { untilDone } from './steps/manifests.ts';
 import { observerOf } from './nodes.ts';
@@ -68,7 +69,7 @@ const CALL = `s_e() { ${ETCDCTL} --command-timeout=10s "$@"; }`;
 /** `all`: users of etcd that may do everything, by the names in their certificates. */
 function storeScript(all: readonly string[], config: string): string {
   const { user, prefix } = etcdStore;
-  const store = scriptOf('phases/flannel-store', { FLANNEL: user, PREFIX: prefix, CONFIG: config });
+  const store = scriptOf('phases/flannel-store', { FLANNEL: user, PREFIX: prefix, CONFIG: config, REVOKED: retiredFlannelGrant(prefix) });
   return `${CALL}\n${store}${untilDone(sh`s_store ${all}`, 120)}`;
 }
 

@@ -1,11 +1,14 @@
 import { sh } from '../base/quote.ts';
+import { list } from '../base/words.ts';
 import { declarations } from '../components/declare.ts';
-import { FORMER_SYSCTL_FILE, kernelModules, node } from '../components/node.ts';
+import { kernelModules, node } from '../components/node.ts';
 import { isEtcdMember, isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { VAR } from '../engine/state.ts';
 import { stepId, type Desired } from '../engine/step.ts';
+import { RETIRED_HOST_FILES } from '../formats/migrations.ts';
+import { formats } from '../formats/versions.ts';
 import { MADE_WITH, madeWithText } from '../view/fixed.ts';
 import { artefactNames, artefactVersion } from './deliver-artifacts.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
@@ -21,7 +24,7 @@ export const prepareHost: Phase<Context> = {
   plan: (context) => [
     ...stopForeign(context),
     ...plannedHosts(context).flatMap((host) => noteCutOff(context, host)),
-    ...plannedHosts(context).flatMap((host) => [...record(context, host), ...modules(context, host), ...formerFiles(context, host)]),
+    ...plannedHosts(context).flatMap((host) => [...record(context, host), ...modules(context, host), ...retiredFiles(context, host)]),
     ...stepsOf(install(context, node)),
     ...recordIdentity(context),
     ...recordRotations(context),
@@ -33,7 +36,7 @@ export const prepareHost: Phase<Context> = {
 function record(context: Context, host: Host): Desired[] {
   const declared = declarations(context, host).map(({ declaration }) => declaration);
   const state = {
-    version: 1,
+    version: formats.hostRecords.version,
     cluster: context.cluster.name,
     host: host.name,
     units: declared.flatMap(({ unit }) => (unit ? [unit.name] : [])),
@@ -69,15 +72,15 @@ function recordFixedFields(context: Context): Desired[] {
     }));
 }
 
-/** What a Slipway before this one wrote, and this one writes under another name. */
-function formerFiles(context: Context, host: Host): Desired[] {
-  if (stateOf(context, host).files[FORMER_SYSCTL_FILE] === undefined) return [];
+function retiredFiles(context: Context, host: Host): Desired[] {
+  const found = RETIRED_HOST_FILES.filter((path) => stateOf(context, host).files[path] !== undefined);
+  if (found.length === 0) return [];
   return [
     {
       id: stepId(host.name, 'prepare-host', 'former-files'),
       host: host.name,
-      summary: `remove ${FORMER_SYSCTL_FILE}, which has another name now`,
-      action: { kind: 'script', script: sh`rm -f ${FORMER_SYSCTL_FILE}` },
+      summary: `remove ${list(found)}, which an earlier release wrote`,
+      action: { kind: 'script', script: sh`rm -f ${found}` },
     },
   ];
 }

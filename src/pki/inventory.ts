@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { SlipwayError, messageOf } from '../base/errors.ts';
+import { formats, refuseNewer, versionIn } from '../formats/versions.ts';
 import { authorities, type Inventory } from './types.ts';
 
 const sha256Hex = z.string().regex(/^[0-9a-f]{64}$/);
@@ -18,7 +19,7 @@ const authority = z.object({
 const secret = z.object({ generation, sha256: sha256Hex, oldestSince: time.optional() });
 
 const document = z.object({
-  version: z.literal(1),
+  version: z.literal(formats.state.version),
   cluster: z.string(),
   authorities: z.partialRecord(
     z.enum(authorities),
@@ -58,7 +59,7 @@ const document = z.object({
 
 /** Keys sorted, so that equal inventories are equal files. */
 export function formatInventory(cluster: string, inventory: Inventory): string {
-  return `${JSON.stringify({ version: 1, cluster, ...inventory }, (_, value: unknown) => sorted(value), 2)}\n`;
+  return `${JSON.stringify({ version: formats.state.version, cluster, ...inventory }, (_, value: unknown) => sorted(value), 2)}\n`;
 }
 
 /** Throws STATE_DAMAGED, STATE_TOO_NEW, and STATE_OF_ANOTHER_CLUSTER. */
@@ -71,15 +72,7 @@ export function parseInventory(text: string, options: { cluster: string; file: s
       throw damaged(messageOf(cause), options.file, cause);
     }
   })();
-  const version = typeof value === 'object' && value !== null && 'version' in value ? value.version : undefined;
-  if (typeof version === 'number' && version > 1) {
-    throw new SlipwayError(`The state directory was written by a newer Slipway (format ${version})`, {
-      code: 'STATE_TOO_NEW',
-      category: 'refused',
-      where,
-      hint: 'Use the version of Slipway that wrote it, or a newer one.',
-    });
-  }
+  refuseNewer(formats.state, versionIn(value), where);
   const result = document.safeParse(value);
   if (!result.success) throw damaged(z.prettifyError(result.error), options.file, result.error);
   if (result.data.cluster !== options.cluster) {

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { SlipwayError } from '../base/errors.ts';
+import { parseJson } from '../base/json.ts';
 import type { Cluster } from '../config/cluster.ts';
-import { parseCluster } from '../config/parse.ts';
 import { valuesIn, type Values } from '../view/fixed.ts';
 
 /** In a backup: what `fixedValues` were when it was made. */
@@ -15,26 +15,20 @@ export const FIXED_CHECK = 'fixed-fields';
  * @throws SlipwayError FIELD_FIXED (refused).
  */
 export function refuseOtherFields(cluster: Cluster, { files, file }: { files: ReadonlyMap<string, Buffer>; file: string }): void {
-  const kept = keptValues(files, file);
+  const kept = keptValues(files);
   const others = Object.entries(valuesIn(cluster)).filter(([field, value]) => (kept[field] ?? value) !== value);
   if (others.length === 0) return;
-  const source = files.has(FIXED_VALUES) ? 'the cluster of the backup was made with' : 'the cluster file in the backup has';
-  throw new SlipwayError(others.map(([field, value]) => `${field} is ${value}, and ${source} ${kept[field]}`).join('; '), {
-    code: 'FIELD_FIXED',
-    category: 'refused',
-    where: { file },
-    hint: `write what the backup has: a restored cluster is the same one, and cannot change that. If you know that the cluster ran with what your file says: --skip-check ${FIXED_CHECK}`,
-  });
+  throw new SlipwayError(
+    others.map(([field, value]) => `${field} is ${value}, and the cluster of the backup was made with ${kept[field]}`).join('; '),
+    {
+      code: 'FIELD_FIXED',
+      category: 'refused',
+      where: { file },
+      hint: `write what the backup has: a restored cluster is the same one, and cannot change that. If you know that the cluster ran with what your file says: --skip-check ${FIXED_CHECK}`,
+    },
+  );
 }
 
-/** The backup of an earlier Slipway has only its cluster file to tell. */
-function keptValues(files: ReadonlyMap<string, Buffer>, file: string): Values {
-  const recorded = files.get(FIXED_VALUES);
-  try {
-    if (recorded) return z.record(z.string(), z.string()).parse(JSON.parse(recorded.toString()));
-    return valuesIn(parseCluster(files.get('cluster.yaml')?.toString() ?? '', file).cluster);
-  } catch {
-    // What cannot be read any more must not stand in the way of a restore.
-    return {};
-  }
-}
+/** Values that cannot be read are not compared: they must not block a restore. */
+const keptValues = (files: ReadonlyMap<string, Buffer>): Values =>
+  parseJson(files.get(FIXED_VALUES)?.toString() ?? '', z.record(z.string(), z.string())) ?? {};

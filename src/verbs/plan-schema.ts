@@ -198,14 +198,8 @@ export const planSchema = z
       .string()
       .regex(/^[0-9a-f]{64}$/)
       .describe('sha256 over the steps: equal plans have equal digests. apply FILE refuses when the plan has become another one.'),
-    limit: z
-      .array(z.string())
-      .exactOptional()
-      .describe('Hosts that --limit named; empty: none. apply FILE needs the same ones. Missing in plans of older versions.'),
-    skipPhase: z
-      .array(z.string())
-      .exactOptional()
-      .describe('Phases that --skip-phase left out. apply FILE needs the same ones. Missing in plans of older versions.'),
+    limit: z.array(z.string()).describe('Hosts that --limit named; empty: none. apply FILE needs the same ones.'),
+    skipPhase: z.array(z.string()).describe('Phases that --skip-phase left out. apply FILE needs the same ones.'),
     steps: z.array(step).describe('Every step, phase by phase. Empty when nothing is to be done.'),
   })
   .describe('What slipway plan prints with -o json or -o yaml and saves with --out: what apply would do to which host, and why.');

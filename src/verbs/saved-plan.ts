@@ -6,8 +6,8 @@ import { digestOf, digestOfSteps, type Plan } from '../engine/plan.ts';
 import type { Step } from '../engine/step.ts';
 import type { PlanScope } from './plan-document.ts';
 
-/** What of a saved plan is compared. Older versions of Slipway did not write the scope. */
-export interface SavedPlan extends Partial<PlanScope> {
+/** What of a saved plan is compared. */
+export interface SavedPlan extends PlanScope {
   path: string;
   cluster: string;
   digest: string;
@@ -38,8 +38,8 @@ const document = z.object({
   cluster: z.string('it does not name its cluster'),
   digest: z.string('it has no digest'),
   steps: z.array(z.looseObject({}), 'it has no steps'),
-  limit: z.array(z.string()).exactOptional(),
-  skipPhase: z.array(z.string()).exactOptional(),
+  limit: z.array(z.string(), 'it has no limit'),
+  skipPhase: z.array(z.string(), 'it has no skipPhase'),
 });
 
 /** Reads what `plan --out` wrote. Throws PLAN_UNREADABLE (usage). */
@@ -77,7 +77,7 @@ export function refuseForeignPlan({ path, cluster }: SavedPlan, here: { cluster:
 /** Throws PLAN_OUTDATED (refused), with the steps that differ, unless this plan is the saved one. */
 export function refuseOtherPlan(saved: SavedPlan, plan: Plan, scope: PlanScope): void {
   if (plan.digest === saved.digest) return;
-  const other = flagsOf(saved) !== flagsOf(scope) && saved.limit !== undefined;
+  const other = flagsOf(saved) !== flagsOf(scope);
   throw new SlipwayError(
     other
       ? `it was made ${flagsOf(saved) || 'for all hosts and phases'}, and this is ${flagsOf(scope) || 'for all hosts and phases'}`
@@ -114,7 +114,7 @@ function differences(then: readonly SavedStep[], now: readonly Step[]): string |
   return [...lines.slice(0, TOLD), ...(lines.length > TOLD ? [`and ${lines.length - TOLD} more`] : [])].join('\n') || undefined;
 }
 
-function flagsOf({ limit = [], skipPhase = [] }: Partial<PlanScope>): string {
+function flagsOf({ limit, skipPhase }: PlanScope): string {
   const flags = [...(limit.length > 0 ? [`--limit ${limit.join(',')}`] : []), ...skipPhase.map((id) => `--skip-phase ${id}`)];
   return flags.length === 0 ? '' : `with ${flags.join(' ')}`;
 }

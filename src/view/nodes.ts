@@ -78,6 +78,8 @@ const NODE = `{{$n := .metadata.name}}${[
 
 const RECORD = `{{range $n, $keys := .data}}${print('ours {{$n}} {{printf "%q" $keys}}')}{{end}}`;
 
+const FORMAT = `{{with .data.format}}${print('format {{urlquery .}}')}{{end}}`;
+
 const getEach = (what: Shell, template: Shell): Shell =>
   `${KUBECTL} get ${what} --request-timeout=5s -o go-template='{{range .items}}${template}{{end}}'`;
 
@@ -93,17 +95,17 @@ export const PRINT_NODES = `s_nodes=$(${getEach('nodes', NODE)}) && printf '%s\\
 /** One call cannot have a list and a name. A second kubectl takes longer to start than this one to list the ConfigMaps of kube-system. */
 const GET_NODES_AND_RECORD = getEach(
   'nodes,configmaps -n kube-system',
-  `{{if eq .kind "Node"}}${NODE}{{else if eq .metadata.name "${NODES_RECORD}"}}${RECORD}{{end}}`,
+  `{{if eq .kind "Node"}}${NODE}{{else if eq .metadata.name "${NODES_RECORD}"}}${RECORD}{{else if eq .metadata.name "slipway-cluster"}}${FORMAT}{{end}}`,
 );
 
 /**
- * On a control plane: the nodes, and `ours NODE "KEY..."`. kubectl asks for one list after the other, and prints what it has got also when it fails. The
+ * On a control plane: the nodes, `format VERSION`, and `ours NODE "KEY..."`. kubectl asks for one list after the other, and prints what it has got also when it fails. The
  * record is left out then: alone it would say that there are no nodes.
  */
 export const NODES_PROBE = {
   name: 'nodes',
   script: `[ -f /etc/kubernetes/super-admin.conf ] || exit 0
-s_nodes=$(timeout 13 ${GET_NODES_AND_RECORD}) || s_nodes=$(printf '%s\\n' "$s_nodes" | grep -v '^ours ')
+s_nodes=$(timeout 13 ${GET_NODES_AND_RECORD}) || s_nodes=$(printf '%s\\n' "$s_nodes" | grep -vE '^(ours|format) ')
 printf '%s\\n' "$s_nodes" | ${BOUNDED}`,
 };
 

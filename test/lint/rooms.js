@@ -4,23 +4,25 @@
  */
 export const rooms = {
   base: { values: [] },
-  config: { values: ['base'] },
+  formats: { values: ['base'] },
+  config: { values: ['base', 'formats'] },
   remote: { values: ['base'] },
   engine: { values: ['base', 'remote'] },
   facts: { values: ['base', 'remote'] },
-  pki: { values: ['base', 'config', 'engine'] },
-  artifacts: { values: ['base', 'config', 'engine'] },
-  backup: { values: ['base', 'artifacts', 'pki'] },
+  pki: { values: ['base', 'formats', 'config', 'engine'] },
+  artifacts: { values: ['base', 'formats', 'config', 'engine'] },
+  backup: { values: ['base', 'formats', 'artifacts', 'pki'] },
   // The catalogue is a table: names of images stand in no second place.
-  components: { values: ['base', 'config'], types: ['facts', 'pki', 'artifacts'], files: ['src/artifacts/catalogue.ts'] },
+  components: { values: ['base', 'formats', 'config'], types: ['facts', 'pki', 'artifacts'], files: ['src/artifacts/catalogue.ts'] },
   view: { values: ['base', 'config', 'engine', 'components'] },
-  phases: { values: ['base', 'config', 'remote', 'engine', 'facts', 'pki', 'artifacts', 'components', 'view'] },
+  phases: { values: ['base', 'formats', 'config', 'remote', 'engine', 'facts', 'pki', 'artifacts', 'components', 'view'] },
   checks: { values: ['base', 'config', 'remote', 'engine', 'facts', 'pki', 'artifacts', 'components', 'view'] },
   playbooks: { values: ['phases', 'checks', 'engine'], types: ['verbs'], files: ['src/verbs/guards/', 'src/verbs/verifications.ts'] },
-  lab: { values: ['base', 'config'] },
+  lab: { values: ['base', 'formats', 'config'] },
   verbs: {
     values: [
       'base',
+      'formats',
       'config',
       'remote',
       'engine',
@@ -75,6 +77,7 @@ export const packageRooms = {
 const pure = [
   /^src\/base\/(api-version|digest|errors|group|http-get|json|once|quote|redact|resolver|time|words)\.ts$/,
   /^src\/config\//,
+  /^src\/formats\//,
   /^src\/components\//,
   /^src\/view\//,
   /^src\/phases\//,

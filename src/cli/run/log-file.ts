@@ -18,12 +18,7 @@ export interface LogFile {
 
 /** What a log has in a line: an event of the engine, an error, that the work has ended without one, or what was done on a host. */
 export type Entry = { time: string } & (
-  | EngineEvent
-  | { code: 'opened'; cluster: string; verb?: string }
-  | ({ code: 'error' } & Readonly<Failure>)
-  | { code: 'ended' }
-  | { code: 'remote' }
-  | { code: 'display' }
+  EngineEvent | Opened | ({ code: 'error' } & Readonly<Failure>) | { code: 'ended' } | { code: 'remote' } | { code: 'display' }
 );
 
 /** An error in a log. Of one that nobody expected the message is its stack. */
@@ -96,7 +91,7 @@ export interface Opened {
   version: string;
 }
 
-/** The last runs with one cluster file, `most` that only looked and as many others, the last one last; what older versions logged does not say whose it is. */
+/** The last runs with one cluster file, `most` that only looked and as many others, the last one last. */
 export async function runLogsOf(clusterFile: string, { io, most }: { io: Pick<Io, 'env'>; most: number }): Promise<string[]> {
   const found: string[] = [];
   for (const name of (await runLogs(io)).reverse()) {
@@ -106,11 +101,12 @@ export async function runLogsOf(clusterFile: string, { io, most }: { io: Pick<Io
   return found;
 }
 
-async function openedIn(path: string): Promise<Partial<Opened> | undefined> {
+/** Undefined for the log of a run that was killed before its first line. */
+async function openedIn(path: string): Promise<Opened | undefined> {
   const file = await open(path);
   try {
     const { buffer, bytesRead } = await file.read(Buffer.alloc(16 << 10), 0, 16 << 10, 0);
-    return JSON.parse(buffer.toString('utf8', 0, bytesRead).split('\n')[0]!) as Partial<Opened>;
+    return JSON.parse(buffer.toString('utf8', 0, bytesRead).split('\n')[0]!) as Opened;
   } catch {
     return undefined;
   } finally {

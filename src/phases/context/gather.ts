@@ -19,6 +19,7 @@ import { inspectScript, parseState, VAR, type HostState, type InspectRequest } f
 import type { Facts } from '../../facts/facts.ts';
 import { isClockLine, parseFacts } from '../../facts/parse.ts';
 import { factsScript } from '../../facts/script.ts';
+import { formats, refuseNewer } from '../../formats/versions.ts';
 import type { State } from '../../pki/state.ts';
 import type { Runner } from '../../remote/runner.ts';
 import { ENDPOINT_PROBE } from '../api-endpoint.ts';
@@ -30,6 +31,7 @@ import { STATE_COPY_PROBE } from '../../view/backups.ts';
 import { CUT_OFF_PROBE } from '../../view/cut-off.ts';
 import { DAEMON_FILES_PROBE } from '../../view/daemon-files.ts';
 import { DNS_CACHE_PODS_PROBE } from '../../view/dns-cache-pods.ts';
+import { clusterRecordsVersion } from '../../view/formats.ts';
 import { LOOSE_PODS_PROBE } from '../../view/loose-pods.ts';
 import { OBJECTS_PROBE } from '../../view/objects.ts';
 import { FLANNEL_STORE_PROBE } from '../flannel-store.ts';
@@ -333,7 +335,9 @@ async function readHost(host: Host, { cluster, runner }: GatherOptions): Promise
     });
   }
   const facts = parseFacts(factsText, clock, host.name);
+  refuseNewer(formats.hostRecords, facts.recordsVersion, { host: host.name });
   const state = parseState(stateText, facts.commands);
+  refuseNewer(formats.clusterRecords, clusterRecordsVersion(state), { host: host.name });
   // Read once here for what it throws: who answers nonsense is named, and others may go on without him.
   membersFrom({ states: { [host.name]: state } }, host);
   return { facts, state, stamp: stamp.trim() };

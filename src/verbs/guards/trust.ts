@@ -3,6 +3,7 @@ import { list } from '../../base/words.ts';
 import { declarations } from '../../components/declare.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Step, StepId } from '../../engine/step.ts';
+import { ADDED_CAS } from '../../formats/migrations.ts';
 import { stateOf, type Context } from '../../phases/context/context.ts';
 import type { IssueParameters } from '../../phases/issue-certificates.ts';
 import { fileStep } from '../../phases/steps/step-ids.ts';
@@ -16,7 +17,7 @@ export function refuseUntrusted(steps: readonly Step[], context: Context): void 
     ({ action }) =>
       action.kind === 'local' &&
       action.task === 'issue' &&
-      (action.parameters as IssueParameters).certificates.some(({ authority }) => ['etcd-client', 'kubelet-server'].includes(authority)),
+      (action.parameters as IssueParameters).certificates.some(({ authority }) => ADDED_CAS.includes(authority)),
   );
   if (!issues) return;
   const planned = new Set(steps.map(({ id }) => id));

@@ -269,7 +269,7 @@ for f_p in /etc/resolv.conf /run/systemd/resolve/resolv.conf; do [ -r $f_p ] && 
 f_section commands
 for f_p in $f_commands; do f_has $f_p && echo $f_p; done
 f_section cluster
-grep -hoE '"(cluster|host)" *: *"[^"]*"|"(slipway-)?containerd.service"|--(node-ip=|initial-advertise-peer-urls=https://)[0-9.]+' \
+grep -hoE '"(cluster|host)" *: *"[^"]*"|"version" *: *[0-9]+|"(slipway-)?containerd.service"|--(node-ip=|initial-advertise-peer-urls=https://)[0-9.]+' \
   /var/lib/slipway/state.json /etc/systemd/system/kubelet.service /etc/systemd/system/etcd.service
 f_v=
 read -r f_v </var/lib/slipway/cluster-id

@@ -79,7 +79,14 @@ test('a cluster file without a version comes back with that of the backup, where
 describe('what is fixed for the life of a cluster', () => {
   const withNetwork = (field: string): string => `${OLDER}  network: { ${field} }\n`;
   const EDITED = withNetwork('podCidr: 10.200.0.0/16');
-  const files = { 'fixed.json': '{ "network.podCidr": "10.244.0.0/16" }' };
+  const fixed = {
+    'network.podCidr': '10.244.0.0/16',
+    'network.nodeCidrMaskSize': '24',
+    'network.serviceCidr': '10.96.0.0/16',
+    'network.clusterDomain': 'cluster.local',
+    'network.flannel.store': 'kubernetes',
+  };
+  const files = { 'fixed.json': JSON.stringify(fixed) };
 
   test.each([
     ['podCidr: 10.200.0.0/16', 'podCidr is 10.200.0.0/16', '10.244.0.0/16'],
@@ -89,7 +96,9 @@ describe('what is fixed for the life of a cluster', () => {
     ['flannel: { store: etcd }', 'flannel.store is etcd', 'kubernetes'],
   ])('%s is refused before anything comes back', async (field, is, was) => {
     await writeFile(at('cluster.yaml'), withNetwork(field));
-    expect(await restored('1.36.3', OLDER)).toContain(`network.${is}, and the cluster file in the backup has ${was} [FIELD_FIXED]`);
+    expect(await restored('1.36.3', OLDER, { files })).toContain(
+      `network.${is}, and the cluster of the backup was made with ${was} [FIELD_FIXED]`,
+    );
     expect(restoreSnapshot).not.toHaveBeenCalled();
     expect(existsSync(at('demo.state'))).toBe(false);
   });
@@ -100,11 +109,11 @@ describe('what is fixed for the life of a cluster', () => {
     expect(await restored('1.36.3', EDITED, { files })).toContain('demo is as it was');
   });
 
-  test('there is a way past a backup that is wrong, and one that cannot tell is not in the way', async () => {
-    await writeFile(at('cluster.yaml'), OLDER);
-    expect(await restored('1.36.3', EDITED)).toContain('--skip-check fixed-fields');
-    expect(await restored('1.36.3', EDITED, { args: ['--skip-check', 'fixed-fields'] })).toContain('demo is as it was');
-    expect(await restored('1.36.3', `${EDITED}  gone: true\n`)).toContain('demo is as it was');
+  test('the comparison can be skipped, and values that cannot be read do not block a restore', async () => {
+    await writeFile(at('cluster.yaml'), EDITED);
+    expect(await restored('1.36.3', OLDER, { files })).toContain('--skip-check fixed-fields');
+    expect(await restored('1.36.3', OLDER, { files, args: ['--skip-check', 'fixed-fields'] })).toContain('demo is as it was');
+    expect(await restored('1.36.3', OLDER, { files: { 'fixed.json': '[' } })).toContain('demo is as it was');
   });
 });
 

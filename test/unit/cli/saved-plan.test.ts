@@ -90,11 +90,6 @@ describe('a saved plan is refused', () => {
     );
   });
 
-  test('without a word about flags when an older Slipway, which did not write them, made it', async () => {
-    const found = await saved(plan, everything, ({ limit: _, skipPhase: __, ...older }) => older);
-    expect(() => refuseOtherPlan(found, empty, { limit: ['w-1'], skipPhase: [] })).toThrow(expect.objectContaining(outdated));
-  });
-
   test('when it is for another cluster', async () => {
     const found = await saved(plan);
     expect(() => refuseForeignPlan(found, { cluster: 'test', file: 'test.yaml' })).toThrow(

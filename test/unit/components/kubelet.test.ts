@@ -46,9 +46,6 @@ test.each([
     expect(survives(other, flag)).toBe(true);
     writeFileSync(`${checkpoint}.by-flag`, 'of another machine');
     expect(survives(other, flag)).toBe(false);
-    // As earlier versions have left it.
-    writeFileSync(`${checkpoint}.by-flag`, '');
-    expect(survives(other, flag)).toBe(true);
     expect(survives(other, '')).toBe(false);
     // Of a drop-in.
     expect(survives(other, '')).toBe(true);
