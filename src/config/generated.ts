@@ -1,12 +1,11 @@
 import { groupBy } from '../base/group.ts';
 import { allFields, type FieldHelp } from './explain.ts';
-import { SCHEMA_URL } from './schema.ts';
 import { fileShape } from './shape.ts';
 
 /** The text of schema/v1/cluster.json: JSON Schema, draft 2020-12, for editors. */
 export function jsonSchemaText(): string {
   const { $schema, ...shape } = fileShape();
-  return `${JSON.stringify({ $schema, $id: SCHEMA_URL, title: 'Slipway cluster file, version 1', ...shape }, null, 2)}\n`;
+  return `${JSON.stringify({ $schema, title: 'Slipway cluster file, version 1', ...shape }, null, 2)}\n`;
 }
 
 /** The tables of docs/cluster-file.md, one for each section of spec. */

@@ -1,7 +1,8 @@
 import { stringify } from 'yaml';
 import { API_VERSION } from '../base/api-version.ts';
+import { SCHEMA_COMMENT } from './editor-schema.ts';
 import type { ClusterFileInput } from './schema.ts';
-import { DEFAULT_KUBERNETES_VERSION, KIND, SCHEMA_URL } from './schema.ts';
+import { DEFAULT_KUBERNETES_VERSION, KIND } from './schema.ts';
 
 type Spec = ClusterFileInput['spec'];
 
@@ -18,7 +19,7 @@ export interface ClusterFileAnswers extends Omit<Spec, 'hosts'> {
 export function renderClusterFile(answers: ClusterFileAnswers): string {
   const { name, hosts, remarks = [], ...spec } = answers;
   const lines = [
-    `# yaml-language-server: $schema=${SCHEMA_URL}`,
+    SCHEMA_COMMENT,
     '#',
     '# A cluster of Slipway. Keep this file in version control; it holds no secrets.',
     '# slipway explain spec.network tells about each field.',

@@ -11,7 +11,6 @@ export const DEFAULT_KUBERNETES_VERSION = '1.37.3';
 export const DEFAULT_CLUSTER_DOMAIN = 'cluster.local';
 /** Where scheduled backups lie when nobody says otherwise. */
 export const LOCAL_BACKUPS = '/var/backups/slipway';
-export const SCHEMA_URL = 'https://slipway.dev/schema/v1/cluster.json';
 
 const sshFields = {
   user: fields.userName.optional().describe('Login user. Default: what ssh_config says, else your own user name.'),

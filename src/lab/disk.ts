@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { programOf } from '../base/scripts.ts';
 import { run } from './command.ts';
 import { copyDisk, writeForAll } from './fs.ts';
-import { resolvConf } from './network.ts';
 import { hostRoot } from './paths.ts';
 import type { LabHostRecord, LabRecord } from './record.ts';
+import { resolvConf } from './services.ts';
 
 export interface DiskOptions {
   /** Who may log in, as a line for authorized_keys. */

@@ -3,13 +3,15 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { sha256Of } from '../base/digest.ts';
 import { isCode, SlipwayError } from '../base/errors.ts';
+import { SCHEMA_FILE } from '../config/editor-schema.ts';
+import { jsonSchemaText } from '../config/generated.ts';
 import { loadCluster } from '../config/load.ts';
 import { clusterFile } from './layout.ts';
 import { labRoot } from './paths.ts';
 import { writeRecord } from './record.ts';
 import type { LabRecord } from './record.ts';
 
-const names = ['cluster.yaml', 'known_hosts', 'id_ed25519', 'id_ed25519.pub'];
+const names = ['cluster.yaml', SCHEMA_FILE, 'known_hosts', 'id_ed25519', 'id_ed25519.pub'];
 
 /** LAB_FILE_EXISTS when writing the lab's files would overwrite what somebody else wrote. */
 export async function refuseForeignFiles(directory: string, files: readonly string[] = names): Promise<void> {
@@ -27,12 +29,14 @@ export async function refuseForeignFiles(directory: string, files: readonly stri
 export async function writeFiles(record: LabRecord): Promise<Record<string, string>> {
   const ssh = join(labRoot(record.name), 'ssh');
   await writeFile(join(ssh, 'cluster.yaml'), clusterFile(record));
+  await writeFile(join(ssh, SCHEMA_FILE), jsonSchemaText());
   return copyFiles(record, ssh, names);
 }
 
 /** Writes those again that somebody has deleted, as they were when the hosts were made. */
 export async function restoreFiles({ name: lab, directory }: LabRecord): Promise<void> {
-  for (const name of names) await cp(join(labRoot(lab), 'ssh', name), join(directory, name), { force: false });
+  const kept = join(labRoot(lab), 'ssh');
+  for (const name of await readdir(kept)) if (names.includes(name)) await cp(join(kept, name), join(directory, name), { force: false });
 }
 
 /** Copies files and directories into the lab's directory. The record says so before a file is there; directories are not the lab's to remove. */

@@ -4,7 +4,7 @@ export { labDown } from './down.ts';
 export type { LabDownOptions } from './down.ts';
 export { labStatus } from './status.ts';
 export type { LabHostStatus, LabStatus } from './status.ts';
-export type { Refused } from './network.ts';
+export type { Refused } from './firewall.ts';
 export { labSnapshot, labSnapshots, removeSnapshot } from './snapshot.ts';
 export type { LabSnapshotOptions, LabSnapshotStatus } from './snapshot.ts';
 export { labExec, labSsh } from './exec.ts';

@@ -1,4 +1,5 @@
 import { API_VERSION } from '../base/api-version.ts';
+import { SCHEMA_COMMENT } from '../config/editor-schema.ts';
 import type { Role } from '../config/cluster.ts';
 import { SlipwayError } from '../base/errors.ts';
 import type { LabHostRecord, LabRecord } from './record.ts';
@@ -71,7 +72,7 @@ export function clusterFile(lab: Pick<LabRecord, 'name' | 'user' | 'hosts'>): st
     const role = host.roles.includes('control-plane') ? '[control-plane, etcd]' : '[worker]';
     return `    - { name: ${name} address: ${host.address}, roles: ${role} }`;
   });
-  return `# yaml-language-server: $schema=https://slipway.dev/schema/v1/cluster.json
+  return `${SCHEMA_COMMENT}
 apiVersion: ${API_VERSION}
 kind: Cluster
 metadata: { name: ${lab.name} }

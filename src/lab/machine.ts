@@ -2,63 +2,33 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
 import { unlessMissing } from '../base/files.ts';
-import { run } from './command.ts';
 import { stateRoot } from './paths.ts';
+import { closeUplinks, openUplinks } from './uplinks.ts';
 
-/** Kernel settings that all labs share, as paths below /proc/sys, with what they must at least be. */
-const wanted: readonly { key: string; value: number; forwardOnly: boolean }[] = [
-  // Each kubelet and systemd takes some of them; the default of 128 ends with about seven hosts.
-  { key: 'fs/inotify/max_user_instances', value: 8192, forwardOnly: false },
-  { key: 'net/ipv4/ip_forward', value: 1, forwardOnly: true },
-];
+/** Every kubelet and systemd takes some inotify instances, which all hosts share; the default of 128 is used up by about seven hosts. */
+const INOTIFY = { key: 'fs/inotify/max_user_instances', value: 8192 };
 
-/** The kernel sets it to the opposite of `ip_forward` whenever that changes (inet_forward_change in net/ipv4/devinet.c). */
-const REDIRECTS = 'net/ipv4/conf/all/accept_redirects';
-
-function file(): string {
-  return join(stateRoot(), '.machine.json');
-}
+/** Holds the earlier value by its key, and the `boot` that it belongs to. */
+const noteFile = (): string => join(stateRoot(), '.machine.json');
 
 const setting = async (key: string): Promise<string> => (await readFile(`/proc/sys/${key}`, 'utf8')).trim();
 const thisBoot = (): Promise<string> => setting('kernel/random/boot_id');
 
-async function bridges(): Promise<string[]> {
-  return (await run('ip', ['-brief', 'link', 'show', 'type', 'bridge'])).match(/^\S+/gm) ?? [];
-}
-
-/** What settings were, by their keys, and the `boot` and the `bridges` of that time. What an earlier boot had says nothing of this one. */
-async function remembered(): Promise<Record<string, string>> {
-  const before = JSON.parse((await unlessMissing(readFile(file(), 'utf8'))) ?? '{}') as Record<string, string>;
-  return before['boot'] === undefined || before['boot'] === (await thisBoot()) ? before : {};
-}
-
-/** Raises what is too low, and notes before that what it was. The caller holds the lock of all labs. */
-export async function raiseMachineSettings(options: { forward: boolean }): Promise<void> {
-  for (const { key, value, forwardOnly } of wanted) {
-    if (forwardOnly && !options.forward) continue;
-    const now = await setting(key);
-    if (Number(now) >= value) continue;
-    const found = {
-      [key]: now,
-      ...(forwardOnly ? { [REDIRECTS]: await setting(REDIRECTS) } : {}),
-      boot: await thisBoot(),
-      bridges: (await bridges()).join(' '),
-    };
-    await writeFileAtomic(file(), JSON.stringify({ ...found, ...(await remembered()) }));
-    await writeFile(`/proc/sys/${key}`, String(value));
+/** Prepares this machine for a lab, and notes what to restore. The caller holds the lock of all labs. */
+export async function raiseMachineSettings({ forward }: { forward: boolean }): Promise<void> {
+  const now = await setting(INOTIFY.key);
+  if (Number(now) < INOTIFY.value) {
+    await writeFileAtomic(noteFile(), JSON.stringify({ [INOTIFY.key]: now, boot: await thisBoot() }));
+    await writeFile(`/proc/sys/${INOTIFY.key}`, String(INOTIFY.value));
   }
+  if (forward) await openUplinks();
 }
 
-/** Puts back what `raiseMachineSettings` changed, unless somebody changed it since. For when the last lab has gone. */
+/** Restores the settings after the last lab, unless they were changed since or the machine has rebooted. */
 export async function restoreMachineSettings(): Promise<void> {
-  const before = await remembered();
-  // Docker and libvirt that were started since have found forwarding on, and rely on it for their bridges.
-  const relied = (await bridges()).some((name) => before['bridges']?.split(' ').includes(name) === false);
-  for (const { key, value, forwardOnly } of wanted) {
-    const was = before[key];
-    if (was === undefined || (forwardOnly && relied) || (await setting(key)) !== String(value)) continue;
-    await writeFile(`/proc/sys/${key}`, was);
-    if (forwardOnly && before[REDIRECTS] !== undefined) await writeFile(`/proc/sys/${REDIRECTS}`, before[REDIRECTS]);
-  }
-  await rm(file(), { force: true });
+  const note = JSON.parse((await unlessMissing(readFile(noteFile(), 'utf8'))) ?? '{}') as Record<string, string>;
+  const before = note['boot'] === (await thisBoot()) ? note[INOTIFY.key] : undefined;
+  if (before !== undefined && Number(await setting(INOTIFY.key)) === INOTIFY.value) await writeFile(`/proc/sys/${INOTIFY.key}`, before);
+  await rm(noteFile(), { force: true });
+  await closeUplinks();
 }

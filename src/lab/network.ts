@@ -1,7 +1,8 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import ipaddr from 'ipaddr.js';
 import { SlipwayError } from '../base/errors.ts';
 import { attempt, run } from './command.ts';
+import { installRules, removeRules, type Service } from './firewall.ts';
 import { hostLink } from './layout.ts';
 import type { LabHostRecord, LabRecord } from './record.ts';
 
@@ -51,87 +52,17 @@ export async function routesOfMachine(): Promise<string> {
   return run('ip', ['-4', 'route', 'show', 'table', 'all']);
 }
 
-/** What an operating system may ask for by itself, counted apart: names and time. */
-const countedPorts = [
-  ['udp', 53],
-  ['tcp', 53],
-  ['udp', 123],
-] as const;
-
-function refusalChain({ bridge }: LabRecord): string {
-  return `${bridge}-refused`;
-}
-
-/** Packets of an offline lab's hosts that wanted to leave its network, or wanted something of this machine. */
-export interface Refused {
-  protocol: 'tcp' | 'udp' | 'other';
-  /** Only for the ports that are counted apart: 53 and 123. */
-  port?: number;
-  packets: number;
-}
-
-/** What was refused since the lab was made; nothing that is 0. */
-export async function refusedPackets(lab: LabRecord): Promise<Refused[]> {
-  if (!lab.offline) return [];
-  return parseRefused(await run('iptables', ['-w', '-t', 'filter', '-L', refusalChain(lab), '-v', '-n', '-x']));
-}
-
-/** Reads `iptables -L CHAIN -v -n -x`. */
-export function parseRefused(text: string): Refused[] {
-  return text.split('\n').flatMap((line) => {
-    const [, packets, name] = /^\s*(\d+)\s+\d+\s+REJECT\s+(\S+)\s/.exec(line) ?? [];
-    if (packets === undefined || Number(packets) === 0) return [];
-    // Newer versions of iptables print the number of the protocol with -n.
-    const protocol = name === 'tcp' || name === '6' ? 'tcp' : name === 'udp' || name === '17' ? 'udp' : 'other';
-    const port = / dpt:(\d+)/.exec(line)?.[1];
-    return [{ protocol, ...(port === undefined ? {} : { port: Number(port) }), packets: Number(packets) }];
-  });
-}
-
-/** The rules of one lab, without -A or -D; `-w` waits for the lock of iptables. */
-function rules(lab: LabRecord): string[][] {
-  const comment = ['-m', 'comment', '--comment', `slipway-lab ${lab.name}`];
-  // Where bridged packets pass iptables, a FORWARD policy of DROP (docker sets one) would cut the hosts off from each other.
-  const between = ['filter', 'FORWARD', '-i', lab.bridge, '-o', lab.bridge, ...comment, '-j', 'ACCEPT'];
-  if (lab.offline) {
-    const chain = refusalChain(lab);
-    const refuse = (...match: string[]): string[] => ['filter', chain, ...match, ...comment, '-j', 'REJECT'];
-    return [
-      between,
-      ['filter', 'FORWARD', '-i', lab.bridge, '!', '-o', lab.bridge, ...comment, '-j', chain],
-      // Hosts answer this machine; they have nothing to ask of it.
-      ['filter', 'INPUT', '-i', lab.bridge, '-m', 'conntrack', '--ctstate', 'NEW', ...comment, '-j', chain],
-      // Rules are inserted, so the last comes first: a packet is counted under its port if we name it, else under its protocol.
-      refuse(),
-      refuse('-p', 'udp'),
-      refuse('-p', 'tcp'),
-      ...countedPorts.map(([protocol, port]) => refuse('-p', protocol, '--dport', String(port))),
-    ];
-  }
-  return [
-    between,
-    ['filter', 'FORWARD', '-i', lab.bridge, '!', '-o', lab.bridge, ...comment, '-j', 'ACCEPT'],
-    ['filter', 'FORWARD', '-o', lab.bridge, '-m', 'conntrack', '--ctstate', 'RELATED,ESTABLISHED', ...comment, '-j', 'ACCEPT'],
-    // By the way out, not by the destination: hosts send to pods of other hosts over the bridge under their own addresses.
-    ['nat', 'POSTROUTING', '-s', lab.range, '!', '-o', lab.bridge, ...comment, '-j', 'MASQUERADE'],
-  ];
-}
-
 /** Makes what is missing of bridge, address, rules; may be run again. LAB_NO_NETWORK when the machine routes past the bridge. */
-export async function networkUp(lab: LabRecord): Promise<void> {
+export async function networkUp(lab: LabRecord, services: readonly Service[]): Promise<void> {
   if ((await attempt('ip', ['link', 'show', lab.bridge])).exitCode !== 0) await run('ip', ['link', 'add', lab.bridge, 'type', 'bridge']);
   await run('ip', ['addr', 'replace', `${lab.gateway}/24`, 'dev', lab.bridge]);
   await run('ip', ['link', 'set', lab.bridge, 'up']);
   await requireWayTo(lab);
   // A host that was asked for too early is asked for again after this time, not after a second.
   await writeFile(`/proc/sys/net/ipv4/neigh/${lab.bridge}/retrans_time_ms`, '50');
-  // Also for a lab that leads nowhere: a packet that is refused is better than one that is lost.
+  await installRules(lab, services);
+  // Also for an offline lab: a rejected packet fails at once, and is counted.
   await writeFile(`/proc/sys/net/ipv4/conf/${lab.bridge}/forwarding`, '1');
-  if (lab.offline) await attempt('iptables', ['-w', '-t', 'filter', '-N', refusalChain(lab)]);
-  for (const [table = '', chain = '', ...rule] of rules(lab)) {
-    if ((await attempt('iptables', ['-w', '-t', table, '-C', chain, ...rule])).exitCode !== 0)
-      await run('iptables', ['-w', '-t', table, '-I', chain, ...rule]);
-  }
   // Traffic to a Service that has no rule leaves a host by its default route; the machine must not carry it on to the outside.
   if (!(await attempt('ip', ['rule', 'show'])).stdout.includes(`iif ${lab.bridge} `)) await run('ip', ['rule', 'add', ...serviceRule(lab)]);
 }
@@ -154,23 +85,10 @@ function serviceRule(lab: LabRecord): string[] {
 
 /** Removes all of it, whatever of it is there. */
 export async function networkDown(lab: LabRecord): Promise<void> {
-  for (const [table = '', chain = '', ...rule] of rules(lab)) {
-    while ((await attempt('iptables', ['-w', '-t', table, '-D', chain, ...rule])).exitCode === 0);
-  }
-  if (lab.offline) await attempt('iptables', ['-w', '-t', 'filter', '-X', refusalChain(lab)]);
   while ((await attempt('ip', ['rule', 'del', ...serviceRule(lab)])).exitCode === 0);
   for (const host of lab.hosts) await attempt('ip', ['link', 'del', hostLink(host.machine)]);
   await attempt('ip', ['link', 'del', lab.bridge]);
-}
-
-/** Nameservers that a host can reach: the machine's, from resolved's list where resolv.conf names only its stub on loopback. */
-export async function resolvConf(): Promise<string> {
-  for (const file of ['/etc/resolv.conf', '/run/systemd/resolve/resolv.conf']) {
-    const text = await readFile(file, 'utf8').catch(() => '');
-    const lines = text.split('\n').filter((line) => /^(nameserver|search|options)\s/.test(line) && !/^nameserver\s+(127\.|::1)/.test(line));
-    if (lines.some((line) => line.startsWith('nameserver'))) return lines.join('\n') + '\n';
-  }
-  return '';
+  await removeRules(lab);
 }
 
 /** Pulls the plug of a host's network, or puts it back. */

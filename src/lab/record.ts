@@ -21,6 +21,10 @@ export interface LabRecord {
   gateway: string;
   bridge: string;
   offline: boolean;
+  /** Hosts reach the package mirror and the name servers, but no other public address. */
+  mirrorOnly?: boolean;
+  /** Further networks that hosts may reach, in CIDR notation. */
+  allow?: readonly string[];
   serviceCidr: string;
   directory: string;
   directoryMade: boolean;

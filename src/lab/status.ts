@@ -1,7 +1,7 @@
 import { cgroups, groupOf, isFrozen, memoryOf } from './cgroups.ts';
 import { isOn } from './host.ts';
-import { linkIsUp, refusedPackets } from './network.ts';
-import type { Refused } from './network.ts';
+import { refusedPackets, type Refused } from './firewall.ts';
+import { linkIsUp } from './network.ts';
 import { kindOf, readRecord, readRecords } from './record.ts';
 import type { LabHostRecord, LabRecord } from './record.ts';
 import { greets } from './ssh.ts';
@@ -14,7 +14,7 @@ export interface LabStatus {
   directory: string;
   range: string;
   offline: boolean;
-  /** For an offline lab: packets of its hosts that wanted to leave it, since it was made. */
+  /** Packets from its hosts that this machine rejected since the last `lab up`. */
   refused: Refused[];
   user: string;
   hosts: LabHostStatus[];

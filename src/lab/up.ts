@@ -2,6 +2,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { SlipwayError } from '../base/errors.ts';
 import { count } from '../base/words.ts';
+import { checkNetwork, withAccess } from './access.ts';
 import { run } from './command.ts';
 import { makeDisk } from './disk.ts';
 import type { DiskOptions } from './disk.ts';
@@ -21,6 +22,7 @@ import { allLabsLock, labLock, labRoot, snapshotRoot } from './paths.ts';
 import { requireMachine } from './prerequisites.ts';
 import { readRecord, readRecords, writeRecord } from './record.ts';
 import type { LabRecord } from './record.ts';
+import { mirrorAndDns } from './services.ts';
 import { readSnapshots, requireSnapshot } from './snapshot-record.ts';
 import type { SnapshotRecord } from './snapshot-record.ts';
 
@@ -35,6 +37,10 @@ export interface LabUpOptions {
   vms?: number | 'all';
   /** No way out of the lab's own network, as in an air-gapped hall. */
   offline?: boolean;
+  /** Hosts reach the package mirror and the name servers, but no other public address. */
+  mirrorOnly?: boolean;
+  /** Private or link-local networks that hosts may reach, in CIDR notation. Replaces the list of an existing lab or a snapshot. */
+  allow?: readonly string[];
   /** Debian releases, one for each host; the last one counts for the rest. Default bookworm. */
   releases?: readonly string[];
   /** Debian packages that all hosts have from the start. Each choice of them is an image of its own, which is made once. */
@@ -72,10 +78,11 @@ export async function labUp(options: LabUpOptions = {}): Promise<Lab> {
   checkName(name);
   checkUser(options.user ?? 'root');
   options.packages?.forEach(checkPackage);
+  options.allow?.forEach(checkNetwork);
   await requireMachine({ vms: options.vms !== undefined });
   const record = await withLock(labLock(name), { wait: false, what: `lab "${name}"` }, async () => {
     const before = await readRecord(name);
-    if (before?.state === 'up') return again(before, options);
+    if (before?.state === 'up') return again(withAccess(before, options), options);
     if (before !== undefined) await remove(before);
     return options.from === undefined ? make(name, options) : makeFrom(await requireSnapshot(options.from), name, options);
   });
@@ -91,11 +98,11 @@ async function make(name: string, options: LabUpOptions): Promise<LabRecord> {
   const images = new Map<string, string>();
   for (const host of hostsOf(options))
     if (!images.has(imageKey(host))) images.set(imageKey(host), await image({ ...host, packages: packagesOf(options) }, onProgress));
-  const record = await announce(() => newRecord({ ...options, name, directory }, images));
+  const record = await announce(async () => withAccess(await newRecord({ ...options, name, directory }, images), options));
   const ssh = join(labRoot(name), 'ssh');
   await mkdir(ssh, { recursive: true, mode: 0o700 });
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-C', `slipway-lab-${name}`, '-f', join(ssh, 'id_ed25519')], { bound: true });
-  await networkUp(record);
+  await connect(record);
   onProgress(`starting ${count(record.hosts.length, 'host')}`);
   const disk: DiskOptions = { publicKey: await readFile(join(ssh, 'id_ed25519.pub'), 'utf8'), sudoPassword: options.sudoPassword };
   const keys = await Promise.all(
@@ -118,9 +125,10 @@ async function makeFrom(snapshot: SnapshotRecord, name: string, options: LabUpOp
   await requireLayers(snapshot);
   const record = await announce(async () => {
     await refuseTwins(snapshot);
-    return recordFrom(snapshot, { name, directory, directoryMade: !(await isDirectory(directory)), createdAt: new Date().toISOString() });
+    const own = { name, directory, directoryMade: !(await isDirectory(directory)), createdAt: new Date().toISOString() };
+    return withAccess(recordFrom(snapshot, own), options);
   });
-  await networkUp(record);
+  await connect(record);
   await keysFrom(record);
   await Promise.all(
     record.hosts.map(async (host) => {
@@ -131,6 +139,8 @@ async function makeFrom(snapshot: SnapshotRecord, name: string, options: LabUpOp
   await answer(record, onProgress);
   return complete(record, await copyFiles(record, join(snapshotRoot(snapshot.label), 'files'), snapshot.files));
 }
+
+const connect = async (record: LabRecord): Promise<void> => networkUp(record, record.offline ? [] : await mirrorAndDns());
 
 async function complete(record: LabRecord, files: LabRecord['files']): Promise<LabRecord> {
   const up: LabRecord = { ...record, state: 'up', files };
@@ -198,8 +208,8 @@ async function again(record: LabRecord, options: LabUpOptions): Promise<LabRecor
       hint: `Remove it with \`slipway lab down --name ${record.name}\`, or choose another name.`,
     });
   }
-  await withLock(allLabsLock(), { wait: true, what: 'all labs' }, () => raiseMachineSettings({ forward: !record.offline }));
-  await networkUp(record);
+  await announce(async () => record);
+  await connect(record);
   for (const host of record.hosts) await switchOn(record, host);
   await answer(record, options.onProgress ?? (() => undefined));
   await restoreFiles(record);

@@ -142,7 +142,8 @@ export async function labWith(lab: string, up: readonly string[], env: Record<st
     );
   };
   await ok('lab', 'down', '--name', lab);
-  await ok('lab', 'up', '--name', lab, ...up);
+  const access = up.includes('--offline') || up.includes('--from') ? [] : ['--mirror-only'];
+  await ok('lab', 'up', '--name', lab, ...access, ...up);
   await tellMade(up.includes('--from') ? 'restored' : 'lab');
   const on = async (host: string, command: string): Promise<string> => {
     const record = await requireRecord(lab);

@@ -1,10 +1,11 @@
 import { API_VERSION } from '../../base/api-version.ts';
 import { explainField } from '../../config/explain.ts';
 import { explainText } from '../../config/explain-text.ts';
+import { jsonSchemaText } from '../../config/generated.ts';
 import { explainCode } from '../result/error-code.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { formatted, type Result } from '../result/formatted.ts';
-import { screen } from '../writer.ts';
+import { document, screen } from '../writer.ts';
 import type { Handler } from './command.ts';
 
 /** Wider lines are hard to read. */
@@ -12,6 +13,10 @@ const WIDEST = 100;
 
 /** A field of the cluster file, or the code of an error. */
 export const explain: Handler = async ({ args: [what = ''], options }, io) => {
+  if (options['schema'] === true) {
+    io.stdout.write(document(jsonSchemaText()));
+    return exitCodes.ok;
+  }
   const width = Math.min(screen(io.stdout).columns ?? 80, WIDEST);
   io.stdout.write(formatted(options['output'] as 'text', /^[A-Z_]+$/.test(what) ? codeHelp(what) : fieldHelp(what, width)));
   return exitCodes.ok;

@@ -23,6 +23,8 @@ export const up: Handler = async ({ options }, io) => {
     ...(options['vm'] === undefined ? {} : { vms: options['vm'] === true ? ('all' as const) : wholeNumber(options['vm'], '--vm') }),
     ...(options['from'] === undefined ? {} : { from: options['from'] as string }),
     ...(options['offline'] === true ? { offline: true } : {}),
+    ...(options['mirrorOnly'] === true ? { mirrorOnly: true } : {}),
+    ...(options['allow'] === undefined ? {} : { allow: options['allow'] as string[] }),
     ...(options['user'] === undefined ? {} : { user: options['user'] as string }),
     directory: String(options['directory']),
     ...(options['sudoPassword'] === true ? { sudoPassword: sudoPassword(io) } : {}),
@@ -72,6 +74,19 @@ function sudoPassword({ secrets }: Io): string {
 export const down: Handler = async ({ options }, io) => {
   const { labDown } = await load();
   await labDown({ name: String(options['name']), onProgress: (text) => void io.stderr.write(`${text}\n`) });
+  return exitCodes.ok;
+};
+
+export const power: Handler = async ({ args: [state, host = ''], options }) => {
+  if (state !== 'on' && state !== 'off') {
+    throw new SlipwayError(`the power is "on" or "off", not "${state}"`, {
+      code: 'OPTION_INVALID',
+      category: 'usage',
+      hint: 'For example: slipway lab power off w-1',
+    });
+  }
+  const { powerOff, powerOn } = await load();
+  await (state === 'on' ? powerOn : powerOff)({ name: String(options['name']), host });
   return exitCodes.ok;
 };
 
@@ -126,7 +141,7 @@ export const status: Handler = async ({ options }, io) => {
           : labs
               .map(
                 ({ name, state, directory, hosts, offline, refused }) =>
-                  `${name} (${state}) in ${directory}${offline ? `, offline: ${refusedText(refused)}` : ''}\n${table(hosts.map((host) => [`  ${host.name}`, host.address, host.release, host.kind, host.roles.join(','), host.power, `ssh ${host.ssh}`]))}`,
+                  `${name} (${state}) in ${directory}${accessText(offline, refused)}\n${table(hosts.map((host) => [`  ${host.name}`, host.address, host.release, host.kind, host.roles.join(','), host.power, `ssh ${host.ssh}`]))}`,
               )
               .join('\n'),
     }),
@@ -149,6 +164,11 @@ export const exec: Handler = async ({ args, options }, io) => {
   });
   return exitCode;
 };
+
+function accessText(offline: boolean, refused: readonly Refused[]): string {
+  if (offline) return `, offline: ${refusedText(refused)}`;
+  return refused.length === 0 ? '' : `, ${refusedText(refused)}`;
+}
 
 function refusedText(refused: readonly Refused[]): string {
   if (refused.length === 0) return 'no packet wanted to leave';

@@ -1,5 +1,8 @@
 import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { SlipwayError } from '../../base/errors.ts';
+import { SCHEMA_COMMENT, SCHEMA_FILE } from '../../config/editor-schema.ts';
+import { jsonSchemaText } from '../../config/generated.ts';
 import { createFile, tryCreating } from '../../config/replace.ts';
 import { document } from '../writer.ts';
 import { aborted, type Person } from '../ask/person.ts';
@@ -23,7 +26,9 @@ export async function mayWrite({ options, file, say }: Wizard, person: Person | 
   });
 }
 
+/** Writes the cluster file and, beside it, the schema for editors. Standard output has no such place, so the comment that names the schema is dropped. */
 export async function writeDraft({ options, io, file }: Wizard, text: string): Promise<void> {
-  if (options.file === '-') io.stdout.write(document(text));
-  else await createFile(file, text);
+  if (options.file === '-') return void io.stdout.write(document(text.replace(`${SCHEMA_COMMENT}\n#\n`, '')));
+  await createFile(join(dirname(file), SCHEMA_FILE), jsonSchemaText());
+  await createFile(file, text);
 }

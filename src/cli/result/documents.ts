@@ -331,7 +331,7 @@ export const documents = {
         range: text.describe('Its network.'),
         offline: z.boolean(),
         refused: many(z.strictObject({ protocol: z.enum(['tcp', 'udp', 'other']), port: z.int().optional(), packets: z.int() })).describe(
-          'Packets that wanted to leave an offline lab.',
+          'Packets from its hosts that this machine rejected.',
         ),
         user: text.describe('Who logs in.'),
         hosts: many(
@@ -386,8 +386,7 @@ export const schemaFileOf = (name: DocumentKind): string =>
 /** The text of a file in schema/v1: JSON Schema, draft 2020-12. A reader must expect fields that came later. */
 export function schemaText(name: DocumentKind): string {
   const { $schema, ...shape } = z.toJSONSchema(documents[name], { override: ({ jsonSchema }) => openEnded(jsonSchema) });
-  const $id = `https://slipway.dev/${schemaFileOf(name)}`;
-  return `${JSON.stringify({ $schema, $id, title: `Slipway ${name}, version 1`, ...shape }, null, 2)}\n`;
+  return `${JSON.stringify({ $schema, title: `Slipway ${name}, version 1`, ...shape }, null, 2)}\n`;
 }
 
 function openEnded(schema: { additionalProperties?: unknown; readOnly?: unknown }): void {

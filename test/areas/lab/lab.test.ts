@@ -65,7 +65,7 @@ describe('a lab of two hosts', () => {
   let made: lab.Lab;
 
   beforeAll(async () => {
-    made = await lab.labUp({ name, hosts: 2, directory });
+    made = await lab.labUp({ name, hosts: 2, directory, mirrorOnly: true });
   }, 600_000);
 
   afterAll(async () => {
@@ -139,12 +139,26 @@ describe('a lab of two hosts', () => {
     expect(result).toMatchObject({ exitCode: 7, hosts: [{ exitCode: 1 }, { exitCode: 7 }] });
   });
 
+  test('rejects a packet to an address outside the lab on this machine, and counts it', async () => {
+    const other = { name: `${name}-other`, directory: join(scratch, 'other') };
+    const rejected = async () => (await lab.labStatus({ name }))[0]!.refused.find(({ protocol }) => protocol === 'tcp')?.packets ?? 0;
+    try {
+      const { hosts } = await lab.labUp({ ...other, hosts: 1, offline: true });
+      const before = await rejected();
+      expect((await ssh(made, 'cp-1', `exec 3<>/dev/tcp/${hosts[0]!.address}/22`)).exitCode).toBe(1);
+      expect(await rejected()).toBe(before + 1);
+    } finally {
+      await lab.labDown(other);
+    }
+  });
+
   test('keeps a disk through a loss of power', async () => {
+    const power = (...args: string[]) => execa(process.execPath, [slipwayBin, 'lab', 'power', ...args, '--name', name]);
     await ssh(made, 'w-1', 'echo here > /root/file; echo here > /var/lib/file; sync');
-    await lab.powerOff({ name, host: 'w-1' });
+    await power('off', 'w-1');
     expect(await stateOf(name, 'w-1')).toMatchObject({ power: 'off', ssh: 'silent' });
     expect((await ssh(made, 'cp-1', 'true')).exitCode).toBe(0);
-    await lab.powerOn({ name, host: 'w-1' });
+    await power('on', 'w-1');
     expect((await ssh(made, 'w-1', 'cat /root/file /var/lib/file')).stdout).toBe('here\nhere');
   });
 
@@ -176,7 +190,7 @@ describe('a lab of two hosts', () => {
     const boots = async (): Promise<string[]> =>
       (await lab.labExec({ name, command: 'cat /proc/sys/kernel/random/boot_id' })).hosts.map((h) => h.stdout);
     const before = await boots();
-    expect(await lab.labUp({ name, hosts: 2, directory })).toEqual(made);
+    expect(await lab.labUp({ name, hosts: 2, directory, mirrorOnly: true })).toEqual(made);
     expect(await boots()).toEqual(before);
     await expect(lab.labUp({ name, hosts: 3, directory })).rejects.toMatchObject({ code: 'LAB_EXISTS' });
     await expect(lab.labUp({ name, packages: ['haproxy'], directory })).rejects.toMatchObject({ code: 'LAB_EXISTS' });
@@ -250,7 +264,7 @@ describe('a snapshot of a lab', () => {
   let made: lab.Lab;
 
   beforeAll(async () => {
-    made = await lab.labUp({ name, hosts: 2, directory });
+    made = await lab.labUp({ name, hosts: 2, directory, mirrorOnly: true });
     await lab.labExec({
       name,
       command:
@@ -304,6 +318,7 @@ describe('a snapshot of a lab', () => {
         (await ssh(restored, 'w-1', 'touch /root/later; echo changed >/var/lib/file; systemctl is-system-running --wait')).stdout,
       ).toBe('running');
       expect((await readdir(again.directory)).sort()).toEqual([
+        'cluster.schema.json',
         'cluster.yaml',
         'id_ed25519',
         'id_ed25519.pub',
@@ -331,7 +346,7 @@ describe('the files of somebody else', () => {
   test('are not overwritten', async () => {
     const directory = await mkdtemp(join(scratch, 'files-'));
     await writeFile(join(directory, 'cluster.yaml'), 'mine');
-    await expect(lab.labUp({ name, hosts: 1, directory })).rejects.toMatchObject({
+    await expect(lab.labUp({ name, hosts: 1, directory, mirrorOnly: true })).rejects.toMatchObject({
       code: 'LAB_FILE_EXISTS',
       where: { file: join(directory, 'cluster.yaml') },
     });
@@ -340,7 +355,7 @@ describe('the files of somebody else', () => {
 
   test('are left alone when the lab goes: what was changed, and what the lab did not write', async () => {
     const directory = join(scratch, 'changed');
-    const { clusterFile } = await lab.labUp({ name, hosts: 1, directory });
+    const { clusterFile } = await lab.labUp({ name, hosts: 1, directory, mirrorOnly: true });
     await writeFile(clusterFile, 'changed');
     await lab.labDown({ name });
     expect(await readFile(clusterFile, 'utf8')).toBe('changed');
@@ -352,7 +367,7 @@ describe('`lab up` killed in the middle', () => {
   const name = `test-${unique}-kill`;
   const directory = join(scratch, 'killed');
   const up = () =>
-    execa(process.execPath, [slipwayBin, 'lab', 'up', '--name', name, '--hosts', '2', '--directory', directory], {
+    execa(process.execPath, [slipwayBin, 'lab', 'up', '--name', name, '--hosts', '2', '--mirror-only', '--directory', directory], {
       reject: false,
       all: true,
     });

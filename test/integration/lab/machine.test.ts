@@ -20,26 +20,15 @@ lab image 'm.image({ release: "bookworm" }, () => {})'; ls ran; ls mounted`);
 });
 
 test.each([
-  ['is put back', ':', '0'],
-  ['stays on for a bridge that was made since', 'ip link add docker0 type bridge', '1'],
-  ['is left as a later boot has it', 'echo another >boot; mount --bind boot /proc/sys/kernel/random/boot_id', '1'],
-  ['is put back by a note that names no boot', `echo '{"net/ipv4/ip_forward":"0"}' >/var/lib/slipway-lab/.machine.json`, '0'],
-])('after the last lab, forwarding %s', async (_, meanwhile, after) => {
+  ['is restored', ':', '128'],
+  ['is left as a later boot has it', 'echo another >boot; mount --bind boot /proc/sys/kernel/random/boot_id', '8192'],
+])('after the last lab, the limit of inotify instances %s', async (_, meanwhile, after) => {
   const said = await apart(`${noLabs}
 echo 128 >instances; mount --bind instances /proc/sys/fs/inotify/max_user_instances
-echo 0 >/proc/sys/net/ipv4/ip_forward; ip link add br0 type bridge
-lab machine 'm.raiseMachineSettings({ forward: true })'; cat /proc/sys/net/ipv4/ip_forward
+lab machine 'm.raiseMachineSettings({ forward: false })'; echo $(cat instances)
 ${meanwhile}
-lab machine 'm.restoreMachineSettings()'; cat /proc/sys/net/ipv4/ip_forward`);
-  expect(said).toBe(`1\n${after}`);
-});
-
-test('after the last lab, a machine that took no redirects takes none', async () => {
-  const said = await apart(`${noLabs}
-echo 128 >instances; mount --bind instances /proc/sys/fs/inotify/max_user_instances
-cd /proc/sys/net/ipv4; echo 0 >ip_forward; echo 0 >conf/all/accept_redirects
-lab machine 'm.raiseMachineSettings({ forward: true })'; lab machine 'm.restoreMachineSettings()'; cat ip_forward conf/all/accept_redirects`);
-  expect(said).toBe('0\n0');
+lab machine 'm.restoreMachineSettings()'; cat instances`);
+  expect(said).toBe(`8192\n${after}`);
 });
 
 /** Makes the disk of a container from an empty image, and goes into its upper layer. */
@@ -73,7 +62,7 @@ modprobe() { echo "$@"; }; systemctl() { :; }
 
 test('a VPN that takes the packets for a lab is told at once, with a rule that helps', async () => {
   const record = { name: 'one', bridge: 'slab1', gateway: '10.86.1.1', range: '10.86.1.0/24', serviceCidr: '10.96.0.0/16' };
-  const up = `lab network 'm.networkUp(${JSON.stringify({ ...record, hosts: [{ address: '10.86.1.11' }] })})'`;
+  const up = `lab network 'm.networkUp(${JSON.stringify({ ...record, hosts: [{ address: '10.86.1.11' }] })}, [])'`;
   expect(await apart(up)).toBe('');
   const vpn = 'ip link add vpn0 up type bridge; ip route add default dev vpn0 table 52; ip rule add lookup 52 pref 5270';
   const [, rule] = /^LAB_NO_NETWORK .*`(ip rule add .*?)`/.exec(await apart(`${vpn}; ${up}`))!;

@@ -16,7 +16,7 @@ test('what docs/quick-start.md has to be typed makes a cluster on this machine, 
   const directory = await mkdtemp(join(tmpdir(), 'slipway-quick-'));
   await mkdir(join(directory, 'bin'));
   // The lab of whoever runs the tests has the name that the page leaves out.
-  const named = `#!/bin/sh\n[ "$1" != lab ] || set -- "$@" --name ${name}\nexec ${process.execPath} ${slipwayBin} "$@"\n`;
+  const named = `#!/bin/sh\n[ "$1" != lab ] || set -- "$@" --name ${name}\n[ "$2" != up ] || set -- "$@" --mirror-only\nexec ${process.execPath} ${slipwayBin} "$@"\n`;
   await writeFile(join(directory, 'bin/slipway'), named, { mode: 0o755 });
   const env = { PATH: `${join(directory, 'bin')}:${process.env['PATH']}`, TERM: 'screen' };
   const terminal = await openTerminal(['env', '-C', directory, 'bash', '-euc', typed!], env, PATIENCE_MS);

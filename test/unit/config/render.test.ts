@@ -11,7 +11,7 @@ test('a new file explains itself', () => {
       remarks: ['One control plane: fewer than three hosts.'],
     }),
   ).toMatchInlineSnapshot(`
-   "# yaml-language-server: $schema=https://slipway.dev/schema/v1/cluster.json
+   "# yaml-language-server: $schema=./cluster.schema.json
    #
    # A cluster of Slipway. Keep this file in version control; it holds no secrets.
    # slipway explain spec.network tells about each field.

@@ -110,7 +110,7 @@ describe('at a terminal', () => {
 `);
     expect(io.err()).toContain(`Next: slipway plan -f ${file()} shows what would be done; slipway apply -f ${file()} does it.\n`);
     expect(io.out()).toBe('');
-    expect(readdirSync(directory)).toEqual(['cluster.yaml', 'state']);
+    expect(readdirSync(directory)).toEqual(['cluster.schema.json', 'cluster.yaml', 'state']);
   });
 
   test('every answer can be opened from the summary, and reaches the file', async () => {
@@ -700,6 +700,7 @@ describe('without a terminal', () => {
     const { io, done } = run({ file: '-', host: ['10.0.0.11'] });
     expect(await done).toBe(0);
     expect(parseCluster(io.out(), 'c').cluster.hosts).toHaveLength(1);
+    expect(io.out()).not.toContain('$schema');
   });
 
   test.each([

@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
-import { freeNetwork, parseRefused } from '../../../src/lab/network.ts';
+import { parseRefused } from '../../../src/lab/firewall.ts';
+import { freeNetwork } from '../../../src/lab/network.ts';
 
 const office = `default via 192.0.2.1 dev eth0
 192.0.2.0/24 dev eth0 proto kernel scope link src 192.0.2.2
