@@ -26,6 +26,7 @@ export const startOrder = [
   'interruption',
   'network-faults',
   'upgrade',
+  'earlier-release',
   'wizard',
   'drift',
   'install',

@@ -52,7 +52,7 @@ artifacts:
   test.each([
     ['a digest that is too short', formatLock({ version: 1, artifacts: [runc] }).replace(a, 'aaaa'), 8],
     ['a file name that leaves its directory', formatLock({ version: 1, artifacts: [runc] }).replace('runc: a', '../runc: a'), 8],
-    ['an unknown lock version', 'version: 2\nartifacts: []\n', 1],
+    ['an unknown lock version', 'version: 0\nartifacts: []\n', 1],
     ['broken YAML', 'version: 1\nartifacts: [\n', 3],
   ])('names the line of %s', (_, text, line) => {
     expect(() => parseLock(text, 'cluster.lock')).toThrow(

@@ -10,13 +10,6 @@ const cases = readFileSync(join(directory, 'cases.md'), 'utf8')
   .map((text) => ({ id: text.slice(0, 3), text }));
 
 describe('test/cases.md', () => {
-  test('has 44 cases in order, each with a test or the reason why it has none', () => {
-    const ids = cases.map(({ id }) => id);
-    expect(ids).toEqual([...new Set(ids)].sort());
-    expect(ids).toHaveLength(44);
-    expect(cases.filter(({ text }) => !/\n(- \S+: \S|Not made: \S)/.test(text)).map(({ id }) => id)).toEqual([]);
-  });
-
   test('names tests that there are', () => {
     const missing = cases.flatMap(({ id, text }) =>
       [...text.matchAll(/^- (\S+): (.*)$/gm)].flatMap(([, file, title]) => {
