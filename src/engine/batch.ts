@@ -7,6 +7,7 @@ import type { RunOptions } from '../remote/runner.ts';
 import { receive, type Delivery } from './actions/artefact.ts';
 import { claimsOf, functionsFor, shellFor } from './actions/index.ts';
 import { piecesOf } from './archives.ts';
+import { armRollback, rollbackFunctions } from './boot-rollback.ts';
 import { wantedDigest } from './plan.ts';
 import { obtaining } from './relay.ts';
 import { INCOMING, KEPT, NEVER, OPT, RECORD, RUN, VAR } from './state.ts';
@@ -60,12 +61,15 @@ function opening(change: readonly Step[], index: number): string {
   const gates = change.flatMap(({ action }) => (action.kind === 'wait' ? [action] : []));
   const units = new Set(change.flatMap(({ action }) => (action.kind === 'unit' ? [action.name, ...(action.clients ?? [])] : [])));
   const apart = (text: Shell | undefined): Shell[] => (text === undefined ? [] : [`( ${text}\n)`]);
+  const tooLate: Shell = `s_irreversible() { ${['false', ...gates.flatMap(({ irreversible }) => apart(irreversible))].join(' || ')}; }`;
   return [
     '',
     `s_again() { ${['true', ...gates.flatMap((gate) => apart(shellFor(gate, [])))].join(' && ')}; }`,
-    `s_irreversible() { ${['false', ...gates.flatMap(({ irreversible }) => apart(irreversible))].join(' || ')}; }`,
+    tooLate,
     `s_indispensable() { ${['false', ...gates.flatMap((gate) => apart(indispensableOf(gate)))].join(' || ')}; }`,
     sh`s_open ${index} ${change[0]!.change!} ${[...units]}`,
+    sh`s_recall ${change.map(({ id }) => id)}`,
+    armRollback(tooLate),
     ...gates.flatMap(({ before }) => apart(before)).map((noting: Shell) => `${noting} </dev/null >/dev/null 2>&1`),
     '',
   ].join('\n');
@@ -100,7 +104,7 @@ export async function stepsBatch(steps: readonly Step[], options: BatchOptions):
   const changing = steps.some(({ change }) => change !== undefined);
   const script = [
     prelude(options, changing || steps.some((step) => step.action.kind === 'package')),
-    ...(changing ? [scriptOf('engine/change', { KEPT, RECORD, NEVER })] : []),
+    ...(changing ? [rollbackFunctions(), scriptOf('engine/change', { KEPT, RECORD, NEVER })] : []),
     ...functionsFor(steps.map(({ action }) => action)),
     ...(stdin.length === 0 ? [] : [scriptOf('engine/input', { RUN, BYTES: input.length })]),
     text,

@@ -4,6 +4,7 @@ import { scriptOf } from '../base/scripts.ts';
 import { aborted } from '../remote/errors.ts';
 import type { Runner, Session } from '../remote/runner.ts';
 import { GIVE_UP, HEARING, HEARTBEAT_MS, SILENT } from './heartbeat.ts';
+import { disarmFunction } from './boot-rollback.ts';
 import { GIVING, INCOMING, RUN, VAR, type HostState } from './state.ts';
 
 export interface LockInfo {
@@ -135,5 +136,5 @@ function lockFailed(host: string, answer: string): SlipwayError {
 
 function lockScript({ run, operator, verb, since }: LockInfo): Shell {
   const HOLDER = `${operator} runs "${verb}" since ${since}`;
-  return `s_stamp() { ${stampScript}; }\n${HEARING}${scriptOf('engine/lock', { ID: run, HOLDER, GIVE_UP, SILENT, RUN, VAR, INCOMING, GIVING })}`;
+  return `s_stamp() { ${stampScript}; }\n${HEARING}${disarmFunction()}${scriptOf('engine/lock', { ID: run, HOLDER, GIVE_UP, SILENT, RUN, VAR, INCOMING, GIVING })}`;
 }

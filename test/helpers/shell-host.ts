@@ -21,7 +21,7 @@ export interface ShellHost extends Runner {
 /** This machine as a host: scripts are run by a real shell, with the host's directories below `root`. `run`: the host is that run's, without a lock; `bin`: where commands are looked for first. */
 export function shellHost(host: string, { root, run, bin }: { root: string; run?: string; bin?: string }): ShellHost {
   const directory = join(root, host);
-  for (const name of ['run/running', 'var/before']) mkdirSync(join(directory, name), { recursive: true });
+  for (const name of ['run/running', 'var/before', 'units/multi-user.target.wants']) mkdirSync(join(directory, name), { recursive: true });
   if (run !== undefined) writeFileSync(join(directory, 'run/token'), `${run}\n`);
   const env = { ...process.env, PATH: `${bin === undefined ? '' : `${bin}:`}${process.env['PATH']}` };
   const stats = { roundTrips: 0, bytesSent: 0, bytesReceived: 0 };
@@ -31,6 +31,7 @@ export function shellHost(host: string, { root, run, bin }: { root: string; run?
 
   const start = (script: string, onLine: RunOptions['onLine']): { child: ChildProcess; done: Promise<RunResult> } => {
     const moved = script
+      .replaceAll(/\/etc\/systemd\/system(?=\/(multi-user\.target\.wants|slipway-rollback))/g, join(directory, 'units'))
       .replaceAll(RUN, join(directory, 'run'))
       .replaceAll(VAR, join(directory, 'var'))
       .replaceAll(OPT, join(directory, 'opt'));

@@ -3,7 +3,8 @@
 # else that fails. With each change come `s_again`, which looks whether what was put back serves, `s_irreversible`, whether it is too late for that, and
 # `s_indispensable`, whether something that is due to be restarted for it cannot be spared.
 #
-# `s_open INDEX CHANGE UNIT...` begins one, which is about these units.
+# `s_open INDEX CHANGE UNIT...` begins one, which is about these units. `s_recall STEP...` then saves what the record says of its steps.
+# kept.sh and disarm.sh come ahead of this file.
 #
 # KEPT is the directory for what is kept; RECORD is the list of what was done, where NEVER stands for the digest of what was not.
 
@@ -22,12 +23,13 @@ s_open() {
     esac
   done
 }
-s_close() { s_change=; rm -rf "$KEPT"; }
+s_close() { s_change=; s_disarm; rm -rf "$KEPT"; }
 # By tee, which names a full disk: the shell calls it an I/O error.
 s_list() { s_to=$1; shift; printf '%s\n' "$@" | tee -a "$KEPT/$s_to" >/dev/null; }
 s_keep() {
   case $(stat -c %F "$1" 2>/dev/null) in '' | directory) ;; *) mkdir -p "$KEPT/files${1%/*}"; s_duplicate "$1" "$KEPT/files$1" ;; esac
   s_list paths "$1"
+  sync "$KEPT/paths"
 }
 s_invocation() { systemctl show -p InvocationID "$1"; }
 # A daemon may have ended before its turn, as a scheduler does without its API server: systemd has then started it with what was new.
@@ -39,20 +41,14 @@ s_restarted() {
 s_due() { cat "$KEPT/units"; s_restarted; }
 s_is_due() { s_due | grep -xF "$1" >/dev/null; }
 s_recall() {
-  echo "$1" >>"$KEPT/done"
-  awk -v id="$2" -v line="$NEVER $2" '$2 == id { line = $0 } END { print line }' "$RECORD" >>"$KEPT/record"
+  s_ids="$*" awk -v never="$NEVER" 'BEGIN { n = split(ENVIRON["s_ids"], ids, " ") } { last[$2] = $0 }
+    END { for (i = 1; i <= n; i++) print (ids[i] in last) ? last[ids[i]] : never " " ids[i] }' "$RECORD" >"$KEPT/record"
 }
 s_undo() {
-  if s_irreversible; then s_report irreversible "$1"; return; fi
-  if s_indispensable; then s_report indispensable "$1"; return; fi
-  while IFS= read -r s_p; do
-    if [ -e "$KEPT/files$s_p" ] || [ -L "$KEPT/files$s_p" ]; then
-      s_new=${s_p%/*}/.${s_p##*/}.slipway-new
-      # A disk that is full may be why it failed, and still takes another name for a file.
-      { s_duplicate "$KEPT/files$s_p" "$s_new" || ln -fP "$KEPT/files$s_p" "$s_new"; } && mv -fT "$s_new" "$s_p"
-    elif [ ! -d "$s_p" ]; then rm -f "$s_p"; fi || echo "could not put back $s_p"
-  done <"$KEPT/paths"
-  cat "$KEPT/record" >>"$RECORD"
+  if s_irreversible; then s_disarm; s_report irreversible "$1"; return; fi
+  if s_indispensable; then s_disarm; s_report indispensable "$1"; return; fi
+  s_restore_kept
+  s_disarm
   systemctl daemon-reload
   s_units=$(s_due)
   if [ -z "$s_units" ]; then s_is=untouched

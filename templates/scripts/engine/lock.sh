@@ -3,7 +3,7 @@
 # managers are waited for, ten minutes at most (then it prints `busy`): meanwhile it prints `silent` or `waiting` again and again, and goes on when that is
 # answered (else it prints `lapsed`). The line `stop` has the run's scripts begin no further step.
 #
-# `s_stamp`, which prints the stamp, is defined ahead of it. ID is the run, and HOLDER says whose it is, for people. RUN and VAR are our directories;
+# `s_disarm` and `s_stamp`, which prints the stamp, are defined ahead of it. ID is the run, and HOLDER says whose it is, for people. RUN and VAR are our directories;
 # INCOMING and GIVING have the archives of one run, and are emptied of what a lost one has left.
 
 umask 077
@@ -53,6 +53,8 @@ flock -w 5 8 || {
 }
 exec 8>&-
 rm -rf "$RUN"/running/* "$RUN"/input.* "$RUN/stop" "$INCOMING" "$GIVING"
+# The script of an earlier change may have been killed. What it kept is outdated as soon as this run changes the host.
+s_disarm
 
 printf 'locked %s\n' "$(s_stamp)"
 while word=$(s_next_word); do

@@ -93,7 +93,7 @@ s_begin() {
 }
 s_end() {
   [ "$2" = 0 ] || { s_log "$3" failed; [ -z "$s_change" ] || s_undo "$1"; s_report failed "$1"; exit 0; }
-  [ -z "$s_change" ] || s_recall "$1" "$3"
+  [ -z "$s_change" ] || s_list "done" "$1"
   [ ! -d "$VAR/before" ] || { printf '%s %s\n' "$4" "$3" >>"$RECORD"; s_sign 2>/dev/null; }
   s_log "$3" done; s_report done "$1"
 }

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import {
   chmodSync,
   existsSync,
@@ -20,7 +20,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { EngineEvent } from '../../../src/engine/events.ts';
 import { execute, type Outcome } from '../../../src/engine/execute.ts';
 import { digestOf, makePlan } from '../../../src/engine/plan.ts';
-import { KEPT, parseState } from '../../../src/engine/state.ts';
+import { KEPT, NEVER, parseState } from '../../../src/engine/state.ts';
 import type { Action, Desired, Step, UnitAction, WaitAction } from '../../../src/engine/step.ts';
 import { shellHost, type ShellHost } from '../../helpers/shell-host.ts';
 import { desiredOf, stepOf, type Spelt } from '../../helpers/spelt.ts';
@@ -120,6 +120,32 @@ const recorded = (id: string): string =>
     .filter((line) => line.endsWith(` ${id}`))
     .at(-1)!
     .split(' ')[0]!;
+
+describe('a change that is cut short by a power failure', () => {
+  const rollback = (): string => join(host.root, 'var/change/rollback');
+  const bootUnit = (): string => join(host.root, 'units/multi-user.target.wants/slipway-rollback.service');
+  const boot = () => execFileSync('sh', [rollback()], { env: { ...process.env, PATH: `${join(root, 'bin')}:${process.env['PATH']}` } });
+  const killedAtGate = (more: Partial<WaitAction> = {}) => play(change('good too', { ...gate('kill -KILL 0'), ...more }));
+
+  test('is rolled back at boot, with the record of its steps', async () => {
+    await killedAtGate();
+    expect([now(), existsSync(bootUnit())]).toEqual([AFTER, true]);
+    boot();
+    expect([now(), recorded('a/settings'), recorded('a/new')]).toEqual([BEFORE, 'aaaaaaaaaaaaaaaa', NEVER]);
+    expect([existsSync(bootUnit()), existsSync(rollback())]).toEqual([false, false]);
+  });
+
+  test('stays where it cannot be rolled back any more', async () => {
+    await killedAtGate({ irreversible: 'true' });
+    boot();
+    expect([now(), existsSync(bootUnit())]).toEqual([AFTER, false]);
+  });
+
+  test.each(['good too', 'bad'])('leaves nothing for the next boot once it has ended with %s settings', async (settings) => {
+    await play(change(settings));
+    expect([existsSync(bootUnit()), existsSync(rollback())]).toEqual([false, false]);
+  });
+});
 
 describe('a change', () => {
   test('counts restarts from before the first look of its gate', async () => {
