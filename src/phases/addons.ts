@@ -15,6 +15,7 @@ import { appliedObjects } from '../view/objects.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
 import { API_READY, hasUnit, serves } from './rollout/turn.ts';
 import { dropUnreadable } from './foreign/objects.ts';
+import { afterCanary } from './steps/canary.ts';
 import { recordedOf } from './steps/drift.ts';
 import { installOn, stepsOf } from './steps/install.ts';
 import { certificateState, referenceState } from './issue-certificates.ts';
@@ -84,7 +85,8 @@ function application(context: Context, { host, component, declaration }: OnHost)
       // What is otherwise now somebody has changed since.
       const unchanged = found.applied.get(name) === manifestDigest(text, filledIn);
       const edits = editsOf(found, { objects: objectsIn(text), unchanged });
-      const action = applyManifest(name, text, filledIn);
+      const applying = applyManifest(name, text, filledIn);
+      const action = found.applied.has(name) && !unchanged ? afterCanary(applying, text) : applying;
       // Pods that have read an edit would read what is put back minutes later, or never.
       const misread = edits.some(({ kind }) => kind === 'ConfigMap');
       return {

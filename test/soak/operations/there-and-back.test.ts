@@ -130,7 +130,7 @@ describe('settings that come into the cluster file and leave it again', () => {
   test('one with a mistake fails the run, and names are resolved as before', async () => {
     await write('Corefile', corefile('nonsense'));
     const { exitCode, stderr } = await lab.slipway('apply', '--yes');
-    expect([exitCode, stderr]).toEqual([1, expect.stringContaining('the new pods of the Deployment coredns end at once')]);
+    expect([exitCode, stderr]).toEqual([1, expect.stringContaining("Unknown directive 'nonsense'")]);
     expect(await resolved()).toBe('192.0.2.8');
   });
 
