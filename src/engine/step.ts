@@ -90,6 +90,8 @@ export interface UnitAction {
   creates?: readonly string[];
   /** Units on the same host that cannot end well without it: where it is restarted, they are stopped before and started after. */
   clients?: readonly string[];
+  /** Files that had been edited when the running process read them: it is restarted although its digest is the wanted one. */
+  readEdited?: readonly string[];
 }
 
 export interface ScriptAction {

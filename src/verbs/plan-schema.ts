@@ -89,6 +89,11 @@ const actions = {
         .readonly()
         .exactOptional()
         .describe('Units that are stopped before it and started after it when it is restarted.'),
+      readEdited: z
+        .array(z.string())
+        .readonly()
+        .exactOptional()
+        .describe('Edited files that the running process has read, so that it is restarted.'),
     })
     .describe('A unit is enabled, and started or restarted.'),
   script: z

@@ -1,6 +1,7 @@
 import { sh } from '../base/quote.ts';
 import { ALL_SOCKETS } from '../components/containerd.ts';
-import { CNI_CONFIG, SUBNET_FILE } from '../components/flanneld.ts';
+import { CNI_CONFIG } from '../components/cni.ts';
+import { SUBNET_FILE } from '../components/flanneld.ts';
 import type { HostState } from '../engine/state.ts';
 
 /** Prints those that are missing or empty, of the files that daemons make when they start and never again. */

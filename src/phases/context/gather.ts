@@ -41,6 +41,7 @@ import { NODES_PROBE, nodesFrom, outputTimesOf } from '../../view/nodes.ts';
 import { OURS_PROBE } from '../reset/scripts.ts';
 import { MADE_WITH, MADE_WITH_PROBE } from '../../view/fixed.ts';
 import { RUNNING_PROBE } from '../../view/running.ts';
+import { timesProbe } from '../../view/start-times.ts';
 import { UPGRADES_PROBE } from '../../view/upgrades.ts';
 import { IMAGES_PROBE } from '../runtime.ts';
 import { normalise } from './normalise.ts';
@@ -378,6 +379,7 @@ const inspectRequest: InspectRequest = {
     DNS_CACHE_PODS_PROBE,
     DAEMON_FILES_PROBE,
     LOOSE_PODS_PROBE,
+    timesProbe(ownedRoots(), ownedUnits),
   ),
   questions: scriptsOf(IMAGES_PROBE, OBJECTS_PROBE, NODES_PROBE, MEMBERS_PROBE, FLANNEL_STORE_PROBE),
 };

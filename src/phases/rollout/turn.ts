@@ -43,7 +43,7 @@ export function restarts(context: Context, { host, start }: Installation): boole
   const { name, digest } = start.action;
   if (!serves(context, host, name)) return false;
   const unit = stateOfUnit(context, host, name)!;
-  return unit.digest !== digest || unit.replaced === true;
+  return unit.digest !== digest || unit.replaced === true || start.action.readEdited !== undefined;
 }
 
 /** Shell text that fails unless the unit runs. A restart that was ordered and has not begun leaves it active. */

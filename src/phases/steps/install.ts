@@ -6,12 +6,15 @@ import { components } from '../../components/index.ts';
 import { BIN } from '../../components/topology.ts';
 import type { Companion, Component, FileSpec, Flag, Reference, UnitSpec } from '../../components/component.ts';
 import type { Host } from '../../config/cluster.ts';
+import { isOfOtherBytes } from '../../engine/actions/file.ts';
 import { digestOf, wantedDigest } from '../../engine/plan.ts';
+import type { HostState } from '../../engine/state.ts';
 import { stepId, waiting, type Content, type Desired, type FileAction, type StepId, type UnitAction } from '../../engine/step.ts';
+import { predatesStart } from '../../view/start-times.ts';
 import { artefactVersion, lockedDigest, packageSteps } from '../deliver-artifacts.ts';
 import { foreignUnits } from '../foreign/units.ts';
 import { certificateState, referenceState } from '../issue-certificates.ts';
-import { oncePerContext, plannedHosts, type Context } from '../context/context.ts';
+import { oncePerContext, plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { withExtra } from './extra-flags.ts';
 import { deliveryStep, fileStep, issueStep, sharedStep, stopForeignStep, unitStep } from './step-ids.ts';
 
@@ -157,12 +160,17 @@ function installationOf(context: Context, host: Host, { component, declaration }
     wanted: digesting(component).wanted({ action: file(wish) }),
   };
   steps.push(unitFile);
+  const readAtStart = new Set([
+    unit.path,
+    ...files.flatMap(({ path, from, reloaded, once }) => ('template' in from && !reloaded && !once ? path : [])),
+  ]);
+  const readEdited = editsReadBy(process(digest), { steps, readAtStart, state: stateOf(context, host) });
   const packages = packageSteps(host, declaration);
   const start: UnitStep = {
     id: unitStep(host, component),
     host: host.name,
     summary: `start ${unit.name}`,
-    action: process(digest),
+    action: { ...process(digest), ...(readEdited.length > 0 && { readEdited }) },
     wanted: digesting(component).wanted({ action: process(wish) }),
     triggeredBy: [
       unitFile.id,
@@ -173,6 +181,19 @@ function installationOf(context: Context, host: Host, { component, declaration }
     ...(packages.length === 0 ? { needs: delivered } : { lane: 'packages' as const, needs: [...packages, ...steps.map(({ id }) => id)] }),
   };
   return { host, component, inputs: steps, start, companions };
+}
+
+/** The files that a running unit has read with other content than Slipway wrote. A unit with another digest is restarted anyway. */
+function editsReadBy(
+  { name, digest }: UnitAction,
+  { steps, readAtStart, state }: { steps: readonly Desired[]; readAtStart: ReadonlySet<string>; state: HostState },
+): string[] {
+  if (state.units[name]?.digest !== digest) return [];
+  return steps.flatMap(({ action }) =>
+    action.kind === 'file' && readAtStart.has(action.path) && isOfOtherBytes(action, state) && predatesStart(state, action.path, name)
+      ? action.path
+      : [],
+  );
 }
 
 /** CNI plugins are found by their directory, images are imported: neither is a command. */
