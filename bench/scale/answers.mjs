@@ -144,6 +144,7 @@ export const wellBeing = (host, { hosts, version, script }) => {
     units: `@before\n${units}\n@after\n${units}`,
     etcd: `HTTP 200\nok\n@members\n${JSON.stringify({ members })}\n@status\n${JSON.stringify(statuses)}`,
     'api-server': 'readyz check passed',
+    admission: 'accepted',
     'controller-manager': lease,
     scheduler: lease,
     'api-endpoint': 'HTTP 400 Bad Request\n@servers\n',

@@ -4,6 +4,7 @@ import type { SlipwayError } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
 import { DAY } from '../base/time.ts';
 import { count } from '../base/words.ts';
+import { admission } from '../checks/verify/admission.ts';
 import { certificates, firstEnds, SOON } from '../checks/verify/certificates.ts';
 import { NO_QUORUM } from '../checks/verify/etcd.ts';
 import { judgeSysctls } from '../checks/verify/forwarding.ts';
@@ -151,11 +152,13 @@ function problemsOf(
   if (!isInstalled(known)) return [...silent, { severity: 'error', hosts: [], what: 'nothing is installed yet', next: 'slipway apply' }];
   const ending = certificateProblems(answers.filter(({ id }) => id === certificates.id).flatMap(problemsIn));
   const found = [...answers.filter(({ id }) => id !== certificates.id).flatMap(problemsIn), ...ending];
+  const blocking = answers.flatMap(({ id, findings = [] }) => (id === admission.id ? findings.map(({ what }) => what) : []));
   // With the keys of another cluster nothing is to be renewed or restored.
   const causes = [
     ...found.filter(({ what }) => what === problem?.message),
     ...ending.filter(({ severity }) => severity === 'error'),
     ...found.filter(({ what }) => what === NO_QUORUM),
+    ...found.filter(({ what }) => blocking.includes(what)),
   ];
   const warned = (where: string[], what: string, next: string): Problem => ({ severity: 'warning', hosts: where, what, next });
   const owed = hosts.filter((host) => host.owed !== undefined);

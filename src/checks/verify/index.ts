@@ -1,4 +1,5 @@
 import { isSlipwayError } from '../../base/errors.ts';
+import { admission } from './admission.ts';
 import { apiEndpoint } from './api-endpoint.ts';
 import { apiServer } from './api-server.ts';
 import { auditLog } from './audit-log.ts';
@@ -52,6 +53,7 @@ export const verifyChecks: readonly VerifyCheck[] = [
   units,
   etcd,
   apiServer,
+  admission,
   controllerManager,
   scheduler,
   apiEndpoint,
@@ -133,7 +135,7 @@ export function quickVerify(context: VerifyContext, checks = verifyChecks): Answ
 
 /** What one look tells of the cluster: what its daemons say of themselves, the nodes, and certificates. */
 const glanced: readonly VerifyCheck[] = [
-  ...[identity, hosts, units, etcd, apiServer, controllerManager, scheduler, apiEndpoint],
+  ...[identity, hosts, units, etcd, apiServer, admission, controllerManager, scheduler, apiEndpoint],
   ...[kubelet, nodes, flannel, kubeProxy, coredns, certificates],
 ];
 

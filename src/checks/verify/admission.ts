@@ -1,0 +1,75 @@
+import * as z from 'zod';
+import { parseJson } from '../../base/json.ts';
+import { sh } from '../../base/quote.ts';
+import { scriptOf } from '../../base/scripts.ts';
+import { isControlPlane, KUBECTL } from '../../components/topology.ts';
+import { asked } from './health.ts';
+import { failing, list, notTried, verdict, type VerifyCheck, type VerifyFinding } from './verify.ts';
+
+const webhookSchema = z.object({
+  name: z.string(),
+  failurePolicy: z.string().default('Fail'),
+  rules: z.array(z.object({ resources: z.array(z.string()).default([]) })).default([]),
+});
+const configurationsSchema = z.object({
+  items: z.array(z.object({ kind: z.string(), metadata: z.object({ name: z.string() }), webhooks: z.array(webhookSchema).default([]) })),
+});
+type Configuration = z.infer<typeof configurationsSchema>['items'][number];
+
+/** A write that the API server did not accept, with kubectl's error. */
+interface Refusal {
+  resource: string;
+  error: string;
+}
+
+/** Without lease updates no controller leads, and without status updates no node is Ready. Every other check then fails too, and none of them names the cause. */
+export const admission: VerifyCheck = {
+  id: 'admission',
+  title: 'No webhook or admission policy blocks the control plane',
+  probe: (host, { patience }) =>
+    isControlPlane(host) ? scriptOf('checks/admission', { KUBECTL, NODE: host.name, PATIENCE: patience }) : undefined,
+  run(context) {
+    const outputs = asked(context).map((host) => context.seen(host)!);
+    // An API server that is down has a check of its own.
+    const output = outputs.find((text) => text.includes('@configurations\n{')) ?? outputs.find((text) => text === 'accepted');
+    if (output === undefined) return notTried('no API server responds');
+    return verdict(blockersIn(output), { message: 'none blocks updates of leases or nodes' });
+  },
+};
+
+/** The objects to blame, by what templates/scripts/checks/admission.sh printed. */
+export function blockersIn(output: string): VerifyFinding[] {
+  const [head = '', json = ''] = output.split('@configurations\n');
+  const refusals = [...head.matchAll(/^refused (\S+) (.*)$/gm)].map(([, resource, error]): Refusal => ({
+    resource: resource!,
+    error: error!,
+  }));
+  const configurations = parseJson(json, configurationsSchema)?.items ?? [];
+  const blamed = refusals.flatMap((refusal) =>
+    [...policiesOf(refusal), ...webhooksOf(refusal, configurations)].map((by) => ({ by, ...refusal })),
+  );
+  return [...new Set(blamed.map(({ by }) => by))].map((object) => {
+    const own = blamed.filter(({ by }) => by === object);
+    return failing([], `${object} blocks updates of ${list(own.map(({ resource }) => resource))}, which the control plane depends on`, {
+      hint: `fix it, or save it and remove it: ${sh`kubectl delete ${object}`}`,
+      evidence: own[0]!.error,
+    });
+  });
+}
+
+function policiesOf({ error }: Refusal): string[] {
+  const [, binding] = /with binding '([^']{1,253})' denied request/.exec(error) ?? [];
+  return binding === undefined ? [] : [`validatingadmissionpolicybinding/${binding}`];
+}
+
+/** The API server names a webhook that fails or denies. A request that timed out names none, so every mandatory webhook for the resource is a suspect. */
+function webhooksOf({ resource, error }: Refusal, configurations: readonly Configuration[]): string[] {
+  const timedOut = /timeout|deadline exceeded/i.test(error) && !error.includes('webhook "');
+  const covers = (pattern: string): boolean =>
+    [resource, '*/*', resource.includes('/') ? resource.replace(/\/.*/, '/*') : '*'].includes(pattern);
+  const isBlamed = ({ name, failurePolicy, rules }: z.infer<typeof webhookSchema>): boolean =>
+    timedOut ? failurePolicy === 'Fail' && rules.some(({ resources }) => resources.some(covers)) : error.includes(`webhook "${name}"`);
+  return configurations
+    .filter(({ webhooks }) => webhooks.some(isBlamed))
+    .map(({ kind, metadata }) => `${kind.toLowerCase()}/${metadata.name}`);
+}
