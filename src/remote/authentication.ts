@@ -23,7 +23,12 @@ export interface Authentication {
   withheld(): boolean;
   /** What the server asked and nobody could answer. */
   unanswered(): readonly string[];
+  /** What the server displayed during the login, such as the reason why an account is locked. */
+  banner(): string;
 }
+
+/** Characters of the server's messages that are kept. The reason for a refusal comes last, after any legal notice. */
+const BANNER_LIMIT = 1000;
 
 type Refusal = [left: AuthenticationType[], partial: boolean];
 
@@ -51,6 +56,7 @@ export async function authentication(target: Target, options: LoginOptions, { ve
   let last: Refusal | undefined;
   let passwordTried = false;
   let withheld = false;
+  let banner = '';
   const unanswered: string[] = [];
   let giveUp!: (reason: unknown) => void;
   const givenUp = new Promise<never>((_, reject) => (giveUp = reject));
@@ -119,7 +125,10 @@ export async function authentication(target: Target, options: LoginOptions, { ve
       const [left, partial] = last ?? [null, false];
       method(left, partial).then(use, giveUp);
     },
-    listen: (client) => onRefusal(client, (refusal) => (last = refusal)),
+    listen(client) {
+      onRefusal(client, (refusal) => (last = refusal));
+      client.on('banner', (message) => (banner = `${banner}${message}`.slice(-BANNER_LIMIT)));
+    },
     givenUp,
     failure: keys.failure,
     offered: keys.offered,
@@ -129,5 +138,6 @@ export async function authentication(target: Target, options: LoginOptions, { ve
     passwordTried: () => passwordTried,
     withheld: () => withheld,
     unanswered: () => unanswered,
+    banner: () => banner.trim(),
   };
 }

@@ -54,6 +54,7 @@ export function handshakeError(target: Target, error: unknown, auth?: Authentica
     return remoteError(target.name, 'REMOTE_UNREACHABLE', {
       message: `${place} closed the connection during the login`,
       cause: error,
+      evidence: serverMessage(auth)[0],
       hint: 'sshd may be overloaded (MaxStartups), starting up, or blocking this address: see its log on the host.',
     });
   }
@@ -64,6 +65,8 @@ export function handshakeError(target: Target, error: unknown, auth?: Authentica
     hint: hint ?? 'Check the address, the port, and that sshd runs there.',
   });
 }
+
+const serverMessage = (auth: Authentication | undefined): string[] => (auth?.banner() ? [`The server says: ${auth.banner()}`] : []);
 
 function authRefused(target: Target, auth: Authentication | undefined, cause: unknown): SlipwayError {
   const login = `${target.user}@${target.name}`;
@@ -90,7 +93,11 @@ function authRefused(target: Target, auth: Authentication | undefined, cause: un
       .join('') ?? '';
   const accepted = auth !== undefined && auth.accepted().length > 0 ? `; the server accepts: ${auth.accepted().join(', ')}` : '';
   const hungUp = isTooMany(cause) ? '; it hung up: Too many authentication failures' : '';
-  const unused = [...(auth?.problems ?? []), ...(auth?.certificates ?? []).map((path) => `${path} is a certificate`)];
+  const evidence = [
+    ...serverMessage(auth),
+    ...(auth?.problems ?? []),
+    ...(auth?.certificates ?? []).map((path) => `${path} is a certificate`),
+  ];
   const fewer =
     isTooMany(cause) && auth?.passwordTried() !== true
       ? 'Offer fewer keys: set IdentitiesOnly yes for the host in ssh_config, or PubkeyAuthentication no where it wants a password. '
@@ -102,7 +109,7 @@ function authRefused(target: Target, auth: Authentication | undefined, cause: un
   return remoteError(target.name, 'AUTH_REFUSED', {
     message: `${login} refused the login (${offered}${password}${asked}${hungUp}${accepted})`,
     cause,
-    evidence: unused.length === 0 ? undefined : unused.join('\n'),
+    evidence: evidence.length === 0 ? undefined : evidence.join('\n'),
     hint: `${fewer}${next} FIDO keys (sk-*) and certificates cannot be used, not even from an agent.`,
   });
 }

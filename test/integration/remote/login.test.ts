@@ -159,6 +159,20 @@ describe('a key file', () => {
     expect(error).toMatchObject({ code: 'AUTH_REFUSED', evidence: expect.stringContaining(missing) });
   });
 
+  test('that is refused is reported with the message of the server', async () => {
+    const banner = join(sshd.directory, 'banner');
+    await writeFile(banner, 'Logins are disabled during maintenance.\n');
+    const closed = await startSshd([`Banner ${banner}`, 'DenyUsers *']);
+    try {
+      expect(await refusal(closed.target())).toMatchObject({
+        code: 'AUTH_REFUSED',
+        evidence: expect.stringContaining('during maintenance'),
+      });
+    } finally {
+      await closed.stop();
+    }
+  });
+
   test('that the server does not know is refused with what was offered and what to do', async () => {
     const path = join(sshd.directory, 'unknown');
     await generateKey(path, 'ed25519');
