@@ -1,6 +1,7 @@
 import { quote, sh } from '../base/quote.ts';
 import type { CgroupDriver, Facts } from '../facts/facts.ts';
-import type { Component } from './component.ts';
+import type { Component, FileSpec } from './component.ts';
+import { CNI_CONFIG, needsCniPlaceholder } from './cni.ts';
 import { oomScore } from './resources.ts';
 import { BIN, BRIDGE, isNode, UNITS } from './topology.ts';
 
@@ -61,6 +62,13 @@ function mirrorAt(url: string): { url: string; overridePath: boolean } {
 export const cgroupDriver = (facts: Facts): CgroupDriver =>
   facts.cgroupDriver ?? (facts.kernelFeatures.cgroup === 2 ? 'systemd' : 'cgroupfs');
 
+const CNI_PLACEHOLDER: FileSpec = {
+  path: CNI_CONFIG,
+  from: { template: 'flanneld/placeholder.conflist.hbs', data: {} },
+  once: true,
+  reloaded: true,
+};
+
 export const containerd: Component = {
   name: 'containerd',
   summary: 'The container runtime, with runc and the CNI plugins.',
@@ -117,6 +125,7 @@ export const containerd: Component = {
             },
           },
         },
+        ...(needsCniPlaceholder(facts) ? [CNI_PLACEHOLDER] : []),
         // TOML takes no table twice.
         ...cluster.runtime.registryMirrors.map(({ registry, endpoints }) => ({
           path: `${certs}/${registry}/hosts.toml`,

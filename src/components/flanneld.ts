@@ -3,6 +3,7 @@ import { hasDnsCache } from '../config/dns-cache.ts';
 import { isOff } from '../config/flags.ts';
 import type { Facts } from '../facts/facts.ts';
 import type { Component, Flag, PortSpec } from './component.ts';
+import { CNI_CONFIG, needsCniPlaceholder } from './cni.ts';
 import { DNS_CACHE } from './dns-cache.ts';
 import { flannelGroup } from './groups.ts';
 import { clientCertificate, kubeconfig } from './kubernetes-client.ts';
@@ -35,8 +36,6 @@ const managers = {
 } as const;
 const networkd = managers['systemd-networkd'];
 
-/** What every boot takes away: whether pods are still in that network is for flanneld to say. */
-export const CNI_CONFIG = '/etc/cni/net.d/10-slipway.conflist';
 /** Where flanneld tells the node's part of the pod network. */
 export const SUBNET_FILE = '/run/flannel/subnet.env';
 /** Where host-local has a file for each address that a pod has. */
@@ -121,7 +120,10 @@ export const flanneld: Component = {
         },
         {
           path: AT_BOOT,
-          from: { template: 'flanneld/at-boot.conf.hbs', data: { path: CNI_CONFIG, leases: LEASES } },
+          from: {
+            template: 'flanneld/at-boot.conf.hbs',
+            data: { path: CNI_CONFIG, leases: LEASES, placeholder: needsCniPlaceholder(facts) },
+          },
           mode: '0644',
           reloaded: true,
         },

@@ -3,7 +3,8 @@ import type { Cluster } from '../config/cluster.ts';
 import type { Facts } from '../facts/facts.ts';
 import type { Component, FileSpec, PackageUse, PortSpec } from './component.ts';
 import { CNI_PLUGINS, containerdPlace, tasksIn } from './containerd.ts';
-import { CNI_CONFIG, CNI_RESULTS, flannelLinks, masquerades } from './flanneld.ts';
+import { CNI_CONFIG } from './cni.ts';
+import { CNI_RESULTS, flannelLinks, masquerades } from './flanneld.ts';
 import { BRIDGE, isNode, nodeAddress, servers, UNITS } from './topology.ts';
 
 const CONFIG = '/etc/slipway/forwarding';

@@ -1,4 +1,4 @@
-import { CNI_CONFIG } from '../../components/flanneld.ts';
+import { overridingCni } from '../../components/cni.ts';
 import { finding, isOurs, list, perHost, type PreflightCheck } from './preflight.ts';
 
 /** How each kind of installation is taken away by its own means. */
@@ -34,7 +34,8 @@ export const leftovers: PreflightCheck = {
   title: 'No other installation is in the way',
   run: (context) =>
     perHost(context, ({ name }, facts) => {
-      const paths = (of: string): string[] => facts.leftovers.filter((one) => one.of === of).map(({ path }) => path);
+      const paths = (of: string): string[] =>
+        of === 'cni' ? overridingCni(facts) : facts.leftovers.filter((one) => one.of === of).map(({ path }) => path);
       const known = Object.entries(origins).flatMap(([of, hint]) =>
         paths(of).length === 0 ? [] : [finding('error', name, { what: `traces of ${of} are there: ${list(paths(of))}`, hint })],
       );
@@ -43,16 +44,8 @@ export const leftovers: PreflightCheck = {
       // On a host of ours a unit file that does not look like ours is one that somebody damaged, which apply mends; a drop-in is the administrator's wish.
       const dropIns = isOurs(facts) ? units.filter((path) => !path.endsWith('.service')) : [];
       const packaged = isOurs(facts) && !facts.containerdBeside ? paths('containerd').filter((path) => !path.startsWith('/etc/')) : [];
-      // Those before ours in the order of names are in force always, and meant to be: Multus, for one.
-      const standby = isOurs(facts) ? paths('cni').filter((path) => path > CNI_CONFIG) : [];
       return [
         ...known,
-        standby.length === 0
-          ? undefined
-          : finding('warning', name, {
-              what: `after a boot, until flanneld is ready, pods would get their network from ${list(standby)}`,
-              hint: 'Remove the file, or give its program another directory: such pods are cut off from the cluster until they are deleted.',
-            }),
         ...(known.length > 0 || isOurs(facts) ? [] : Object.entries(unclear))
           .filter(([of]) => paths(of).length > 0)
           .map(([of, { what, hint }]) => finding('error', name, { what: `${what}: ${list(paths(of))}`, hint })),

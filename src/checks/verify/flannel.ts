@@ -1,4 +1,5 @@
 import { count } from '../../base/words.ts';
+import { CNI_CONFIG, overridingCni } from '../../components/cni.ts';
 import { flannelLinks, SUBNET_FILE } from '../../components/flanneld.ts';
 import { sha256Of } from '../../base/digest.ts';
 import { groupBy } from '../../base/group.ts';
@@ -46,13 +47,20 @@ echo '@fdb'; ${backend === 'vxlan' ? `bridge fdb show dev ${flannelLinks.vxlan}`
   run(context) {
     const nodes = asked(context).map((host) => ({ host, ...parseFlannel(context.seen(host)!) }));
     const all = together(nodes, context);
-    const findings = nodes.flatMap((node) => judge(node, all, context));
+    const findings = nodes.flatMap((node) => [...overridden(node.host, context), ...judge(node, all, context)]);
     return verdict(findings, {
       message: `${context.cluster.network.flannel.backend}, ${count(nodes.length, 'subnet')} of ${context.cluster.network.podCidr}`,
       data: { subnets: Object.fromEntries(nodes.map(({ host, subnet }) => [host.name, subnet])) },
     });
   },
 };
+
+function overridden({ name }: Host, { facts }: CheckContext): VerifyFinding[] {
+  const paths = overridingCni(facts[name]!);
+  if (paths.length === 0) return [];
+  const hint = `move the file out of /etc/cni/net.d, then delete the pods that have an address outside the pod network`;
+  return [failing(name, `new pods get their network from ${list(paths)}, which takes precedence over ${CNI_CONFIG}`, { hint })];
+}
 
 const digestOf = (lines: readonly string[]): string =>
   sha256Of(

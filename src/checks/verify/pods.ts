@@ -1,6 +1,6 @@
 import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
-import { DENIED, EXEMPT, imageWithheld, NEVER_PULLED, PULLS, UNANSWERED } from './trial.ts';
+import { DENIED, EXEMPT, FOREIGN_ADDRESS, imageWithheld, NEVER_PULLED, PULLS, UNANSWERED } from './trial.ts';
 import { failing, notTried, verdict, warning, type VerifyCheck, type VerifyFinding } from './verify.ts';
 
 /** What a pod that does not start says, and what it points to. */
@@ -23,6 +23,8 @@ function findingOf(node: string, problem: string): VerifyFinding {
     return warning(node, 'it has as many pods as its kubelet takes, so none was tried there', {
       hint: 'more nodes make room, or the kubelet’s flag max-pods',
     });
+  if (problem.startsWith(FOREIGN_ADDRESS))
+    return failing(node, problem, { hint: 'check which file comes first in /etc/cni/net.d on the host' });
   const hint = signs.find(([pattern]) => pattern.test(problem))?.[1] ?? 'the kubelet says why: journalctl -u kubelet on the host';
   return failing(node, `no pod starts: ${problem}`, { hint });
 }

@@ -2,11 +2,11 @@ import { keptImage } from '../../artifacts/catalogue.ts';
 import { messageOf } from '../../base/errors.ts';
 import { quote, type Shell } from '../../base/quote.ts';
 import { containerdPlace } from '../../components/containerd.ts';
-import { controlPlanes, isControlPlane, isNode, nodeAddress, VERIFY_NAMESPACE_PREFIX } from '../../components/topology.ts';
-import { isIPv4 } from '../../config/addresses.ts';
+import { controlPlanes, isControlPlane, isNode, leasesInEtcd, nodeAddress, VERIFY_NAMESPACE_PREFIX } from '../../components/topology.ts';
+import { contains, isIPv4 } from '../../config/addresses.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Session } from '../../remote/runner.ts';
-import { nodesFrom } from '../../view/nodes.ts';
+import { nodesFrom, registeredNodes } from '../../view/nodes.ts';
 import { freePort, hostPort } from './host-port.ts';
 import { takeoverSeconds } from './leader.ts';
 import { outside, targetOf } from './outside.ts';
@@ -28,6 +28,8 @@ export const alwaysPulls = ({ cluster }: VerifyContext): boolean =>
   /\bAlwaysPullImages\b/.test(cluster.components['kube-apiserver']?.args['enable-admission-plugins'] ?? '');
 
 export const PULLS = 'the admission plugin AlwaysPullImages lets no pod start from an image that only the nodes have';
+
+export const FOREIGN_ADDRESS = 'a pod got an address outside';
 
 export const NEVER_PULLED = /ErrImageNeverPull/;
 
@@ -169,6 +171,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
       };
     }
     readPods(section('ready'), pods);
+    dropForeignAddresses(pods, context);
     const [calls] = await Promise.all([
       callAll(context, {
         namespace,
@@ -307,6 +310,16 @@ export function readPods(printed: readonly string[], pods: Record<string, TrialP
     if (address === undefined && problem === undefined) pods[node] = { name, problem: 'it was not made' };
     // Only where the pod itself gives no more than a reason.
     else if (event !== undefined && /^\w*(: \w+)?$/.test(problem ?? ' ')) pods[node] = { name, problem: `${problem}: ${event}` };
+  }
+}
+
+/** A pod with an address outside its node's subnet is a finding. It is not called: the request would leave the cluster by the default route. */
+export function dropForeignAddresses(pods: Record<string, TrialPod>, context: VerifyContext): void {
+  // With leases in etcd, a node's subnet is not the one that the API has; and a run may have registered the node again.
+  const nodes = context.statesAreCurrent && !leasesInEtcd(context.cluster) ? registeredNodes(context) : undefined;
+  for (const [node, { name, address }] of Object.entries(pods)) {
+    const subnet = nodes?.get(node)?.podCidr ?? context.cluster.network.podCidr;
+    if (address !== undefined && !contains(subnet, address)) pods[node] = { name, problem: `${FOREIGN_ADDRESS} ${subnet}: ${address}` };
   }
 }
 

@@ -296,5 +296,10 @@ done
     *) f_say unit "$f_p" ;;
   esac
 done
-for f_p in /etc/cni/net.d/*.conf /etc/cni/net.d/*.conflist; do [ -f "$f_p" ] && f_say cni "$f_p"; done
+for f_p in /etc/cni/net.d/*.conf /etc/cni/net.d/*.conflist /etc/cni/net.d/*.json; do
+  [ -f "$f_p" ] || continue
+  # Multus is meant to come first: it hands each pod on to the next configuration.
+  case $f_p in *multus*) [ ! -e /var/lib/slipway/owned ] || continue ;; esac
+  f_say cni "$f_p"
+done
 f_section end

@@ -5,7 +5,8 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { sh } from '../../../src/base/quote.ts';
 import { ALL_TASKS, CNI_PLUGINS } from '../../../src/components/containerd.ts';
-import { CNI_CONFIG, CNI_RESULTS } from '../../../src/components/flanneld.ts';
+import { CNI_CONFIG } from '../../../src/components/cni.ts';
+import { CNI_RESULTS } from '../../../src/components/flanneld.ts';
 import { LET_IN } from '../../../src/components/forwarding.ts';
 import { contentsOf } from './written.ts';
 

@@ -255,9 +255,6 @@ const situations: Readonly<Record<string, Situation>> = {
     facts: { 'w-1': traces(['kubernetes', '/etc/kubernetes/pki'], ['kubernetes', '/var/lib/etcd/member']) },
   },
   'a network configuration of somebody else': { facts: { 'w-1': traces(['cni', '/etc/cni/net.d/10-calico.conflist']) } },
-  'a network configuration that came later': {
-    facts: { 'w-1': traces(['slipway', '/var/lib/slipway/owned'], ['cni', '/etc/cni/net.d/87-podman-bridge.conflist']) },
-  },
   'units with our names': { facts: { 'w-1': traces(['unit', '/usr/lib/systemd/system/kubelet.service']) } },
   'a drop-in on an installed host': {
     facts: { 'w-1': traces(['slipway', '/var/lib/slipway'], ['unit', '/etc/systemd/system/kubelet.service.d/override.conf']) },

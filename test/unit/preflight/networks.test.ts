@@ -99,11 +99,8 @@ describe('leftovers', () => {
     expect(findings({ facts: { 'w-1': all(unclear, ours) } })).toEqual([]);
   });
 
-  test('a network configuration that came later is in force while ours is not there', () => {
-    const later = traces(['cni', '/etc/cni/net.d/10-slipway.conflist'], ['cni', '/etc/cni/net.d/87-podman-bridge.conflist']);
-    expect(findings({ facts: { 'w-1': all(later, ours) } })).toEqual([
-      expect.stringMatching(/^warning leftovers \[w-1\] after a boot, .* from \/etc\/cni\/net.d\/87-podman-bridge.conflist -> /),
-    ]);
+  test('a CNI configuration that sorts after the one of the cluster is accepted', () => {
+    expect(findings({ facts: { 'w-1': traces(['cni', '/etc/cni/net.d/87-podman-bridge.conflist']) } })).toEqual([]);
   });
 
   test('every kind that the script knows has a way out of its own', () => {
