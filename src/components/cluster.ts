@@ -23,7 +23,7 @@ export const cluster: Component = {
         name: 'identity',
         summary: "write the cluster's id into it",
         template: 'cluster/identity.yaml.hbs',
-        data: { format: formats.clusterRecords.version },
+        data: { format: String(formats.clusterRecords.version) },
         filledFrom: ['document:cluster-id'],
       },
       {
