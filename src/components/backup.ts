@@ -1,10 +1,10 @@
 import { bug } from '../base/errors.ts';
+import type { Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { LOCAL_BACKUPS } from '../config/schema.ts';
 import type { BackupSchedule, Bucket, Cluster } from '../config/cluster.ts';
 import type { Component, FileSpec, PackageUse } from './component.ts';
 import { ETCDCTL_AT_URL, SNAPSHOT_SCRIPT } from './etcd.ts';
-import { startTimer } from './systemd.ts';
 import { BIN, isEtcdMember, UNITS } from './topology.ts';
 
 export const DIRECTORY = '/etc/slipway/backup';
@@ -22,16 +22,19 @@ export const STATE_COPIES = '/var/lib/slipway/state';
 export const RESULTS = '/var/lib/slipway/backup';
 
 /**
- * Prints `timer active` where there is a timer, and `service activating` while a backup is being made; `success SECONDS BYTES PATH` of the last one, and
- * `failure SECONDS WHY` when one that was begun later did not come to a good end; times are in seconds since 1970. Prints `state behind` where the
- * state directory was not copied here for the recipients that the host has: its backups take two keys then.
+ * Prints `timer active` where there is a timer, and `service activating` while a backup is being made; `success SECONDS BYTES PATH` for each destination of
+ * the last one, `failure SECONDS WHY` when a later one failed, and `due SECONDS` for the first scheduled time after the last completed run; times are in
+ * seconds since 1970. Prints `state behind` where the state directory was not copied here for the recipients that the host has (its backups take two keys
+ * then), and also `state missing` where it was never copied.
  */
 export const BACKUP_PROBE = {
   name: 'backup',
   script: scriptOf('view/backup', { TIMER_FILE, TIMER: BACKUP_TIMER, SERVICE: BACKUP_SERVICE, RESULTS, COPIES: STATE_COPIES, RECIPIENTS }),
 };
 
-export const START_TIMER = startTimer(BACKUP_TIMER, BACKUP_SERVICE);
+/** Shell text that inspects the destinations, which may be slow or unreachable: see checks/backup-destinations.sh. */
+export const inspectDestinations = ({ to }: BackupSchedule): Shell =>
+  scriptOf('checks/backup-destinations', { DIRECTORIES: directoriesOf(to), UPLOADS: bucketsOf(to).map(({ script }) => script), RESULTS });
 
 /** What it needs of the distribution. */
 export const backupPackages = ({ backup: wanted }: Pick<Cluster, 'backup'>): readonly PackageUse[] =>
@@ -43,6 +46,8 @@ interface Upload {
   index: number;
   script: string;
 }
+
+const directoriesOf = (to: BackupSchedule['to']): string[] => to.filter((place) => typeof place === 'string');
 
 const bucketsOf = (to: BackupSchedule['to']): Upload[] =>
   to
@@ -74,7 +79,7 @@ function uploading({ s3, index, script }: Upload, rest: { cluster: string; keep:
 
 export const backup: Component = {
   name: 'backup',
-  summary: 'A timer that has one member of etcd write an encrypted backup of the cluster.',
+  summary: 'A timer that writes encrypted backups of the cluster from its etcd members.',
   runsOn: (host, cluster) => cluster.backup !== undefined && isEtcdMember(host),
   ownedPaths: [DIRECTORY, SERVICE_FILE, TIMER_FILE, AT_BOOT],
   declare({ cluster, host, versions }) {
@@ -106,7 +111,7 @@ export const backup: Component = {
               results: RESULTS,
               snapshot: SNAPSHOT,
               stateCopies: STATE_COPIES,
-              directories: to.filter((place) => typeof place === 'string'),
+              directories: directoriesOf(to),
               uploads: buckets.map(({ script }) => script),
             },
           },

@@ -1,23 +1,14 @@
 import { sh } from '../base/quote.ts';
-import {
-  backup as component,
-  BACKUP_PROBE,
-  BACKUP_SERVICE,
-  BACKUP_TIMER,
-  DIRECTORY,
-  RESULTS,
-  START_TIMER,
-  TIMER_FILE,
-} from '../components/backup.ts';
-import { kubeApiserver } from '../components/kube-apiserver.ts';
-import { controlPlanes } from '../components/topology.ts';
+import { backup as component, BACKUP_PROBE, BACKUP_SERVICE, BACKUP_TIMER, DIRECTORY, RESULTS, TIMER_FILE } from '../components/backup.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import { stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
+import { stepId, waiting, type Desired } from '../engine/step.ts';
+import { backupsFrom } from '../view/backups.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { recordedOf } from './steps/drift.ts';
 import { installOn } from './steps/install.ts';
-import { fileStep, servesStep, unitStep } from './steps/step-ids.ts';
+import { etcdServes, timerStep, versionServes, type Timer } from './steps/etcd-timers.ts';
+import { fileStep } from './steps/step-ids.ts';
 
 export const backup: Phase<Context> = {
   id: 'backup',
@@ -29,26 +20,30 @@ export const backup: Phase<Context> = {
       if (installation === undefined) return stateOf(context, host).files[TIMER_FILE] === undefined ? [] : [withdrawal(context, host)];
       const after = versionServes(context);
       const inputs = installation.inputs.filter((step) => !isLost(context, step)).map((step) => waiting(step, { after }));
-      return [
-        ...inputs,
-        ...leftovers(context, host, installation.inputs),
-        {
-          id: stepId(host.name, component.name, 'timer'),
-          host: host.name,
-          summary: 'start the timer of its backups',
-          action: { kind: 'script', script: START_TIMER, done: { probe: BACKUP_PROBE.name, lines: ['timer active'] } },
-          // A run may have ended between the file and this.
-          ...(stateOf(context, host).units[BACKUP_TIMER]?.needsReload ? { found: 'systemd has not read the changed timer' } : {}),
-          needs: inputs.map(({ id }) => id),
-          triggeredBy: [fileStep(host, component, TIMER_FILE)],
-        },
-      ];
+      const timer = timerStep(context, { host, component, inputs, timer: TIMER, summary: 'start the timer of its backups' });
+      return [...inputs, ...leftovers(context, host, installation.inputs), timer, ...catchUp(context, host, [...inputs, timer])];
     }),
 };
 
-/** The script writes the version of Kubernetes into every backup, also where no API server runs beside it: it gets another one when they all have it. */
-const versionServes = ({ upgrading, cluster }: Context): StepId[] =>
-  upgrading ? controlPlanes(cluster).flatMap((host) => [unitStep(host, kubeApiserver), servesStep(host, kubeApiserver)]) : [];
+const TIMER: Timer = { name: BACKUP_TIMER, service: BACKUP_SERVICE, probe: BACKUP_PROBE.name };
+
+/** A change to the backups may be the fix for one that is missing. Its result is recorded like that of a scheduled run, and does not fail the step. */
+function catchUp(context: Context, host: Host, changes: readonly Desired[]): Desired[] {
+  const { failures, overdue } = backupsFrom(context);
+  if (context.restoring || failures.length + overdue.length === 0) return [];
+  const ids = changes.map(({ id }) => id);
+  return [
+    {
+      id: stepId(host.name, component.name, 'catch-up'),
+      host: host.name,
+      summary: 'run a backup now, because the last one failed or is overdue',
+      action: { kind: 'script', script: sh`systemctl start ${BACKUP_SERVICE} || :`, timeoutSeconds: 3600 },
+      needs: ids,
+      after: etcdServes(context),
+      onlyIfAny: ids,
+    },
+  ];
+}
 
 /** A restore goes on without files of the operator's machine: hosts keep what they have of them. */
 const isLost = ({ ownFiles }: Context, { action }: Desired): boolean =>

@@ -62,9 +62,9 @@ describe('a cluster that lost hosts for good', () => {
     await lab.ok('apply', '--yes');
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
     await expect(lab.on('cp-1', 'systemctl stop slipway-backup.timer; systemctl start slipway-backup')).rejects.toThrow();
-    const { stdout } = await lab.ok('status');
+    const { exitCode, stdout } = await lab.slipway('verify');
     expect(stdout).toMatch(/cp-1: the backup of \d+ s ago failed: \/srv\/backup is not there/);
-    expect(stdout).toContain('cp-1: the timer of its backups does not run');
+    expect([exitCode, stdout]).toEqual([1, expect.stringContaining('cp-1: slipway-backup.timer is not running')]);
     await lab.on('cp-1', 'systemctl start slipway-backup.timer');
     await lab.kubectl('create secret generic hidden --from-literal=word=found');
     // The id outlives the data, where a cluster is installed anew.

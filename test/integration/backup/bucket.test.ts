@@ -81,6 +81,17 @@ const programs = await minioPrograms();
     await minio.mc('rm', '--recursive', '--force', 'm/spare/');
   });
 
+  test('reports a backup that it has lost, and nothing about backups of other destinations', async () => {
+    const script = await installed();
+    const { stdout: url } = await execa(script, [await file(1)]);
+    const check = async (path: string, by = script): Promise<string> => (await execa(by, ['--check', path])).stdout;
+    expect(await check(url)).toBe('');
+    await minio.mc('rm', '--recursive', '--force', 'm/spare/');
+    expect([await check(url), await check(url.replace('spare', 'other'))]).toEqual([`gone ${url}`, '']);
+    const lost = url.replace('spare', 'deleted');
+    expect(await check(lost, await installed({ bucket: 'deleted' }))).toBe(`gone ${lost}`);
+  });
+
   test('is asked by processes that have no key among their arguments', async () => {
     const shims = join(directory, 'shims');
     const log = join(directory, 'arguments');

@@ -37,12 +37,14 @@ describe('backups of three control planes', () => {
   const revision = async (): Promise<number> =>
     Number(/"revision":(\d+)/.exec(await lab.on('cp-2', `${LOCAL_ETCDCTL} get /load/1 -w json`))![1]);
 
-  test('are made by one host, whoever is there, and pruned', async () => {
+  test('go to the default directory of every member and from one member to the other destination, and are pruned', async () => {
     const made = await due(SERVERS);
     expect(made.toSorted()).toEqual(['0', '0', '1']);
     const first = SERVERS[made.indexOf('1')]!;
     for (let more = 0; more < 2; more++) await due(SERVERS);
     expect(await lab.on(first, 'ls /srv/backup /var/backups/slipway | grep -c scheduled')).toBe('4');
+    expect(Object.values(await lab.everywhere('ls /var/backups/slipway | wc -l'))).toEqual(['2', '2', '2']);
+    await lab.ok('status', '--exit-code');
     await powerOff({ name: lab.name, host: first });
     const others = SERVERS.filter((host) => host !== first);
     expect((await due(others)).toSorted()).toEqual(['0', '1']);

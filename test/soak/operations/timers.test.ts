@@ -46,11 +46,12 @@ const kept = async (): Promise<string[]> =>
   await minio!.mc('cp', `m/spare/${lab.name}/${newest}`, join(lab.directory, 'last.backup'));
 
   await minio!.mc('rb', '--force', 'm/spare');
+  expect(await status()).toContain(`the last backup is missing or incomplete: s3://spare/${lab.name}/${newest}`);
   await expect(lab.on('cp-1', 'systemctl start slipway-backup')).rejects.toThrow();
   expect(await status()).toMatch(
-    /^cp-1: the backup of \d+ s ago failed: s3:\/\/spare\/\S+: NoSuchBucket: The specified bucket does not exist$/m,
+    /cp-1: the backup of \d+ s ago failed: s3:\/\/spare\/\S+: NoSuchBucket: The specified bucket does not exist/,
   );
-  expect((await lab.ok('verify')).stdout).toContain('NoSuchBucket');
+  expect(await lab.slipway('verify')).toMatchObject({ exitCode: 1, stdout: expect.stringContaining('NoSuchBucket') });
   await minio!.mc('mb', 'm/spare');
   await lab.on('cp-1', 'systemctl start slipway-backup');
   expect(await status()).not.toContain('failed');

@@ -34,6 +34,12 @@ describe('scheduled backups', () => {
     expect(planned('daily', stopped).map(({ id }) => id)).toEqual(['cp-1/backup/timer']);
   });
 
+  test('run at once when their settings change after a failure, and not in every apply', () => {
+    const states = { 'cp-1': { ...statesAfter(planned('daily'), {})['cp-1']!, probes: { backup: 'timer active\nfailure 1 no space' } } };
+    expect(planned('04:30', states).at(-1)!.id).toBe('cp-1/backup/catch-up');
+    expect(planned('daily', states)).toEqual([]);
+  });
+
   test('go to a bucket with an access key that no plan shows, and that leaves the hosts with it', () => {
     const place = 's3: { endpoint: "https://minio.example.com:443", bucket: spare, prefix: a/b, credentialsFile: /keys, pathStyle: false }';
     const context = contextOf(`  backup: { recipients: [${KEY}], to: [/srv/backup, { ${place} }] }`);
