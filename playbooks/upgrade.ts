@@ -5,6 +5,7 @@ import type { Context } from '../src/phases/context/context.ts';
 import { controlPlane } from '../src/phases/control-plane.ts';
 import { etcd } from '../src/phases/etcd.ts';
 import { nodes } from '../src/phases/nodes.ts';
+import { snapshots } from '../src/phases/snapshots.ts';
 import { drainNodes } from '../src/phases/upgrade/drain-nodes.ts';
 import { prune } from '../src/phases/upgrade/prune.ts';
 import { saveEtcd } from '../src/phases/upgrade/save-etcd.ts';
@@ -23,7 +24,7 @@ export const upgrade: Playbook<Context, OpenCluster> = {
 };
 
 /** What waits for the nodes on the way back. */
-const servers = [etcd, controlPlane, addons, nodes, userManifests, backup];
+const servers = [etcd, controlPlane, addons, nodes, userManifests, snapshots, backup];
 
 /** Takes it back to the version before: the same the other way round, the nodes before the control planes. */
 export const rollback: Playbook<Context, OpenCluster> = {

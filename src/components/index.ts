@@ -17,11 +17,13 @@ import { kubeScheduler } from './kube-scheduler.ts';
 import { kubelet } from './kubelet.ts';
 import { metricsServer } from './metrics-server.ts';
 import { node } from './node.ts';
+import { snapshots } from './snapshots.ts';
 
 /** Everything that a cluster is made of, in the order in which it is installed: what runs as a unit on hosts, then what is in the cluster itself. */
 export const components: readonly Component[] = [
   node,
   etcd,
+  snapshots,
   backup,
   kubeApiserver,
   kubeControllerManager,
