@@ -26,7 +26,7 @@ import {
   type KnownMembers,
   type Member,
 } from '../view/members.ts';
-import { nodesThatHadApi } from '../view/nodes.ts';
+import { nodesThatHadApi } from './context/known-nodes.ts';
 import { rolledOut } from './rollout/index.ts';
 import { runningOn } from '../view/running.ts';
 import { admissionStep, promotedStep, unitStep } from './steps/step-ids.ts';
@@ -220,7 +220,7 @@ function refuseLostData(context: Context, known: KnownMembers | undefined): void
     where: { host: lost.name },
     hint:
       `if its disk is not mounted, mount it: etcd starts then by itself, or with slipway repair. If the data are gone for good: slipway remove ${lost.name} --dead, write it to ` +
-      `the cluster file again, then slipway join ${lost.name}; where no other member is left, restore a backup`,
+      `the cluster file again, then slipway join ${lost.name}; where no other member is left, slipway restore --snapshot, or restore a backup`,
   });
 }
 

@@ -5,7 +5,7 @@ import { controlPlanes, isControlPlane, KUBECTL } from '../components/topology.t
 import { parseNetwork } from '../config/addresses.ts';
 import type { Host } from '../config/cluster.ts';
 import { domainComplaint } from '../config/syntax.ts';
-import { wasStarted, type HostState } from '../engine/state.ts';
+import type { HostState } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
 import { isVersion } from './version.ts';
 
@@ -192,10 +192,6 @@ export function registeredNodes({ cluster, states }: Observed): Nodes | undefine
     .find((nodes) => nodes !== undefined);
 }
 
-/** Names of the hosts that have been nodes of a working cluster, whether its API answers now or not: flanneld is started only when it has. */
-export const nodesThatHadApi = ({ states }: Observed): string[] =>
-  Object.entries(states).flatMap(([name, { units }]) => (wasStarted(units['flanneld.service']) ? name : []));
-
 /** Hosts that were removed as dead, and whose kubelets the cluster refuses until they join again. */
 export function removedNodes({ cluster, states }: Observed): ReadonlySet<string> {
   const texts = controlPlanes(cluster).map(({ name }) => states[name]?.probes[NODES_PROBE.name] ?? '');
@@ -203,7 +199,7 @@ export function removedNodes({ cluster, states }: Observed): ReadonlySet<string>
   return new Set(lines.flatMap((line) => /^ours (\S+) "!removed"$/.exec(line)?.[1] ?? []));
 }
 
-/** For hosts that the cluster has and the file does not. Only --dead refuses a kubelet, and a restore takes that back with all else that etcd was told. */
+/** For hosts that the cluster has and the file does not. Only --dead refuses a kubelet, and a restore takes that back where nothing outside etcd records the removal. */
 export function strayHint(names: readonly string[]): string {
   const [them, one] = names.length === 1 ? ['it', 'it'] : ['them', 'one'];
   return (

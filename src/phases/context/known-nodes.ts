@@ -1,6 +1,8 @@
 import { groupBy } from '../../base/group.ts';
+import { kubelet } from '../../components/kubelet.ts';
 import type { Host } from '../../config/cluster.ts';
 import { registeredNodes, type Node } from '../../view/nodes.ts';
+import { unitStep } from '../steps/step-ids.ts';
 import { oncePerContext, wasRead, type Context } from './context.ts';
 
 /** The names of nodes and the addresses that their kubelets were last given certificates for. Those of hosts that have left are among them. */
@@ -29,3 +31,7 @@ export const nodeOf = (context: Context, host: Host): Node | undefined =>
 /** The private address that a host has, or had when it was last given a certificate. */
 export const knownAddress = (context: Context, host: Host): string | undefined =>
   host.privateAddress ?? addressesByName(context).get(knownName(context, host) ?? host.name);
+
+/** Names of the hosts that have been nodes of a working cluster, whether its API responds now or not: a kubelet is first started when an API server is ready. */
+export const nodesThatHadApi = ({ states }: Context): string[] =>
+  Object.entries(states).flatMap(([name, { recorded }]) => (unitStep({ name }, kubelet) in recorded ? name : []));

@@ -12,7 +12,8 @@ import { leftUnlabelled, observerOf } from '../../phases/nodes.ts';
 import { hasUnit } from '../../phases/rollout/turn.ts';
 import { unitStep } from '../../phases/steps/step-ids.ts';
 import { etcdHasData, quorumOf } from '../../view/members.ts';
-import { nodesThatHadApi, registeredNodes } from '../../view/nodes.ts';
+import { nodesThatHadApi } from '../../phases/context/known-nodes.ts';
+import { registeredNodes } from '../../view/nodes.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 import { debtOf, debtText, readDebts } from '../owed.ts';
 

@@ -479,6 +479,11 @@ describe('drift', () => {
     expect(() => refuseLostMembers(lost)).toThrow('cp-1 was installed anew');
   });
 
+  test('an empty etcd is refused under nodes that have no flanneld', () => {
+    const hosts = { 'cp-1': () => emptyState, 'w-1': unit('flanneld.service', { enabled: false }), 'w-2': () => emptyState };
+    expect(() => stepsOf(cluster({ hosts }))).toThrow('an empty cluster would end all pods on w-1');
+  });
+
   test('the only member of etcd that was installed anew founds no empty cluster under the nodes', () => {
     expect(() => stepsOf(cluster({ hosts: { 'cp-1': () => emptyState } }))).toThrow(
       expect.objectContaining({
