@@ -6,6 +6,12 @@ import type { Cipher } from '../pki/cipher.ts';
 import { decrypted, encrypted, sealedBytes, unlock, type Keys, type Lock } from './encryption.ts';
 
 /**
+ * An empty file in a backup or copy whose state directory was encrypted. The keys in it do not depend on that passphrase: a backup has to outlive its loss, and
+ * a second operator chooses their own.
+ */
+export const WAS_ENCRYPTED = 'state-encrypted';
+
+/**
  * A state directory has many files, and a passphrase is slow on purpose: so it opens one file with a private key of age, and that key opens all others. Returns
  * that file and what it opens.
  */

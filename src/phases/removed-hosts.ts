@@ -24,7 +24,8 @@ export const removedHosts: Phase<Context> = {
         lane: 'api',
         summary: `let ${hosts.map(({ name }) => name).join(', ')} be a node again after the removal`,
         action: { kind: 'script', script: untilDone(record(hosts, null), 60) },
-        drift: false,
+        // Restored data may date from before the host joined again.
+        drift: context.restoring === true,
       },
     ];
   },
@@ -36,17 +37,17 @@ function returningHosts(context: Context): Host[] {
 }
 
 /** Shell text for the observer: from now on the cluster refuses the kubelet of a host that cannot be cleaned. */
-export function refuseKubelet(context: Context, host: Host): string {
+export function refuseKubelet(context: Context, ...hosts: readonly Pick<Host, 'name'>[]): string {
   const policy = context.render('cluster/removed-hosts.yaml.hbs', { removed: REMOVED, record: NODES_RECORD });
   return `${applyManifest('removed-hosts', policy).script}
 s_refuse() {
   ${KUBECTL} -n kube-system get configmap ${NODES_RECORD} -o name || ${KUBECTL} -n kube-system create configmap ${NODES_RECORD} || return 1
-  ${record([host], REMOVED)}
+  ${record(hosts, REMOVED)}
 }
 ${untilDone('s_refuse', 60)}`;
 }
 
-function record(hosts: readonly Host[], value: string | null): string {
+function record(hosts: readonly Pick<Host, 'name'>[], value: string | null): string {
   const patch = JSON.stringify({ data: Object.fromEntries(hosts.map(({ name }) => [name, value])) });
   return `${KUBECTL} -n kube-system patch configmap ${NODES_RECORD} --type merge -p ${quote(patch)}`;
 }

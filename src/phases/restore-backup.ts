@@ -28,6 +28,7 @@ import {
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { FORGET_IDENTITY } from './foreign/units.ts';
 import { REGISTER, restartAfterRestore } from './nodes.ts';
+import { removalSummary, removeAgain, removedHostNames } from './restore-hosts.ts';
 import { LOG_BYTES, MAKE_ROOM, restoredData, revisionAt, START_API } from './restore.ts';
 import { hasUnit, isLoaded } from './rollout/turn.ts';
 import { installOn } from './steps/install.ts';
@@ -41,6 +42,8 @@ export interface SnapshotToRestore {
   run: string;
   /** When the run began, in ms since the epoch. */
   at: number;
+  /** Names of the hosts that the state directory records as removed. */
+  removed?: readonly string[];
 }
 
 export interface SendParameters {
@@ -76,6 +79,7 @@ export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
       ...{ id: step(host, slug), host: host.name, summary, needs },
       action: { kind: 'script', script: text, timeoutSeconds: 3600 },
     });
+    const removed = removedHostNames(context, snapshot.removed ?? []);
     const prepared = lacking.map((host) => step(host, 'data'));
     const stopped = stopping.map((host) => step(host, 'stop-api'));
     const installations = members.flatMap((host) => installOn(context, host, etcd));
@@ -151,6 +155,14 @@ sync ${RESTORED_FROM}`,
           needs: [step(members[0]!, 'room')],
         }),
       ),
+      ...servers.slice(0, removed.length > 0 ? 1 : 0).map((host) =>
+        script(host, 'removed', {
+          summary: removalSummary(removed),
+          // As early as possible. A webhook may refuse it until the nodes are back: the second half of the restore then does it.
+          text: `(\n${removeAgain(context, removed)}\n) || :`,
+          needs: [step(host, 'api')],
+        }),
+      ),
       ...servers.slice(0, 1).map((host) =>
         script(host, 'services', {
           summary: 'start cluster services anew, which have waited longer each time before they asked for the API again',
@@ -165,7 +177,7 @@ sync ${RESTORED_FROM}`,
         .map((host) =>
           script(host, 'node', {
             summary: 'start its kubelet, flanneld and kube-proxy anew',
-            // The apply that follows lets in a node that the data have as removed, and tells one of servers that it does not know.
+            // The run that follows lets in a node that the data have as removed, and tells one of servers that it does not know.
             text: `${startEndpoint(context, host)}(\n${REGISTER}) || systemctl try-restart --no-block kube-proxy.service`,
             needs: servers.map((server) => step(server, 'api')),
           }),

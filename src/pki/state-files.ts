@@ -140,13 +140,23 @@ export async function readStateFiles(
   return new Map([[INVENTORY, Buffer.from(text)], ...(await Promise.all(files))]);
 }
 
+/** A new key for a state directory, and the file that holds it under a passphrase. */
+export interface Encryption {
+  keyFile: Buffer;
+  cipher: Cipher;
+}
+
 /**
  * Brings a state directory back from such files. One that is there stays as it is, when it has the same authorities and secrets. Throws
- * STATE_OF_ANOTHER_CLUSTER (refused) when it has others, STATE_UNWRITABLE (refused).
+ * STATE_OF_ANOTHER_CLUSTER (refused) when it has others, STATE_UNWRITABLE (refused). `encryption` is called only when the directory is created.
  */
 export async function bringBackState(
   directory: string,
-  { files, cluster }: { files: ReadonlyMap<string, Buffer>; cluster: string },
+  {
+    files,
+    cluster,
+    encryption,
+  }: { files: ReadonlyMap<string, Buffer>; cluster: string; encryption?: () => Promise<Encryption | undefined> },
 ): Promise<'there' | 'written'> {
   const text = await readInventory(directory);
   if (text !== undefined) {
@@ -163,12 +173,13 @@ export async function bringBackState(
     });
   }
   const fresh = `${directory}.restored`;
+  const { keyFile, cipher } = (await encryption?.()) ?? {};
   try {
     // Under another name until all of it is there.
     await rm(fresh, { recursive: true, force: true });
-    for (const [name, bytes] of [['.gitignore', '*\n'] as const, ...files]) {
+    for (const [name, bytes] of [['.gitignore', '*\n'] as const, ...(keyFile ? [[KEY_FILE, keyFile] as const] : []), ...files]) {
       await makePrivateDirectory(dirname(join(fresh, name)));
-      await writePrivateFile(join(fresh, name), bytes);
+      await writeStateFile(join(fresh, name), bytes, cipher);
     }
     await rename(fresh, directory);
   } catch (error) {

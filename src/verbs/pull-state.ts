@@ -7,7 +7,7 @@ import { STATE_COPIES } from '../components/backup.ts';
 import { servers } from '../components/topology.ts';
 import { INVENTORY } from '../pki/state-files.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { bringBackFiles, refuseOtherName } from './restore.ts';
+import { bringBackFiles, refuseOtherName, type StatePassphrase } from './restore.ts';
 import { KNOWN, knownIn, nameOf, namesIn, ownName } from './state-copies.ts';
 
 export type Pulled = 'written' | 'same' | 'older';
@@ -19,6 +19,7 @@ export type Pulled = 'written' | 'same' | 'older';
 export async function pullState(
   open: OpenCluster,
   keysFor: (copy: { name: string; wantsPassphrase: boolean }) => Promise<Keys>,
+  passphrase: StatePassphrase,
 ): Promise<Pulled> {
   const { host, bytes } = await newestCopy(open);
   const name = `the copy on ${host}`;
@@ -29,7 +30,7 @@ export async function pullState(
   if (ours === undefined) {
     // Keys are of no version of Kubernetes: the copy may be from before an upgrade.
     refuseOtherName(open.cluster, copy.manifest);
-    await bringBackFiles(open.file, copy);
+    await bringBackFiles(open.file, copy, passphrase);
     return 'written';
   }
   if ((await knownIn(open.state.directory)).includes(theirs)) return 'older';

@@ -21,8 +21,8 @@ interface Names {
 }
 
 /** Mends what somebody changed on the hosts, and nothing else. */
-export const repair = (open: OpenCluster, options: ChangingOptions): Promise<Mended> =>
-  mend(open, { ...options, ...leavingTheRest, playbook });
+export const repair = (open: OpenCluster, options: ChangingOptions & Pick<Wanted, 'restoring' | 'playbook'>): Promise<Mended> =>
+  mend(open, { playbook, ...options, ...leavingTheRest });
 
 /** Issues certificates anew, and mends what else is not as it was left. */
 export const renew = (open: OpenCluster, { names, ...options }: ChangingOptions & Names): Promise<Mended> =>

@@ -1,12 +1,12 @@
 import { resolve } from 'node:path';
-import { PassThrough, Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import semver from 'semver';
-import { discard as discardPlaybook, restore as memberPlaybook, restoreFromBackup } from '../../playbooks/restore.ts';
+import { afterRestore, discard as discardPlaybook, restore as memberPlaybook, restoreFromBackup } from '../../playbooks/restore.ts';
 import { SNAPSHOT, type Backup, type Manifest } from '../backup/archive.ts';
+import { newCipher, WAS_ENCRYPTED } from '../backup/state-cipher.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { exists } from '../base/files.ts';
 import { sh } from '../base/quote.ts';
-import { flagReplacing } from '../components/kube-apiserver.ts';
 import { etcdMembers } from '../components/topology.ts';
 import type { Cluster } from '../config/cluster.ts';
 import { keepVersion } from '../config/edit.ts';
@@ -14,19 +14,20 @@ import { loadCluster } from '../config/load.ts';
 import { createFile } from '../config/replace.ts';
 import type { LocalHandler } from '../engine/materials.ts';
 import { runPipeline, together, type Finish } from '../engine/pipeline.ts';
+import { keepingSettings } from '../phases/context/keeping.ts';
 import type { SendParameters, SnapshotToRestore } from '../phases/restore-backup.ts';
+import { needsFullApply, removedHostNames } from '../phases/restore-hosts.ts';
 import type { RestoreFrom } from '../phases/restore.ts';
-import { accepted, ENCRYPTED_BY, encryptionKeyName } from '../pki/rotation.ts';
-import { bringBackState } from '../pki/state-files.ts';
+import { bringBackState, type Encryption } from '../pki/state-files.ts';
 import { stateDirectory } from '../pki/state.ts';
-import { END_RESTORE, knownMembers } from '../view/members.ts';
-import { snapshotOf, versionsRunning } from '../view/upgrades.ts';
+import { END_RESTORE } from '../view/members.ts';
 import { apply } from './apply.ts';
 import { FIXED_CHECK, refuseOtherFields } from './fixed-in-backup.ts';
-import { WITHOUT_ETCD } from './guards/changes.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { lockPathOf } from './open/store.ts';
 import { applying } from './planning.ts';
+import { readRemovals, writeRemovals } from './removals.ts';
+import { repair } from './repair.ts';
 import { renewCopies, working, type Confirm } from './run.ts';
 
 export interface RestoreOptions extends RestoreFrom {
@@ -43,15 +44,27 @@ export async function restore(open: OpenCluster, { confirm, ...from }: RestoreOp
   });
 }
 
+/** The passphrase for a state directory that is about to be created; undefined: it is not to be encrypted. */
+export type StatePassphrase = (original: { wasEncrypted: boolean }) => Promise<string | undefined>;
+
 /**
  * Puts beside the cluster file what the operator has lost of it: the state directory, cluster.lock, and the file itself. What is there stays as it is. Returns the
  * paths that were written. Throws STATE_OF_ANOTHER_CLUSTER (refused), CLUSTER_FILE_UNWRITABLE (usage).
  */
-export async function bringBackFiles(file: string, { manifest, files }: Pick<Backup, 'manifest' | 'files'>): Promise<string[]> {
+export async function bringBackFiles(
+  file: string,
+  { manifest, files }: Pick<Backup, 'manifest' | 'files'>,
+  passphrase: StatePassphrase,
+): Promise<string[]> {
   const clusterFile = resolve(file);
   const state = new Map([...files].flatMap(([name, bytes]) => (name.startsWith('state/') ? [[name.slice('state/'.length), bytes]] : [])));
   const directory = stateDirectory(clusterFile, manifest.cluster);
-  const written = (await bringBackState(directory, { files: state, cluster: manifest.cluster })) === 'written' ? [directory] : [];
+  const encryption = async (): Promise<Encryption | undefined> => {
+    const given = await passphrase({ wasEncrypted: files.has(WAS_ENCRYPTED) });
+    return given === undefined ? undefined : newCipher(given);
+  };
+  const written =
+    (await bringBackState(directory, { files: state, cluster: manifest.cluster, encryption })) === 'written' ? [directory] : [];
   for (const [path, text] of [
     [lockPathOf(clusterFile), () => files.get('cluster.lock')!.toString()],
     [clusterFile, () => keepVersion(files.get('cluster.yaml')!.toString(), manifest.kubernetes)],
@@ -96,7 +109,7 @@ export function refuseOtherCluster({ name, kubernetes }: Pick<Cluster, 'name' | 
 }
 
 /** Milliseconds without a byte in either direction. */
-const SILENCE = 10 * 60_000;
+export const SILENCE = 10 * 60_000;
 
 /** What etcd had, wherever that is kept. */
 export interface Snapshot extends Pick<SnapshotToRestore, 'size' | 'sha256'> {
@@ -114,89 +127,54 @@ export function snapshotIn({ manifest, snapshot }: Backup): Snapshot {
   return { size, sha256, taken: manifest.taken, withKeys: true, etcd: semver.valid(manifest.etcd) ?? undefined, read: snapshot };
 }
 
-/**
- * What the last upgrade has saved before it changed anything. Throws RESTORE_NO_SNAPSHOT (refused) where there is none of the version that the cluster has: an
- * older API server wrote it, and is to read it. Throws as refuseDroppedKey.
- */
-export async function snapshotBeforeUpgrade(open: OpenCluster): Promise<Snapshot> {
-  const { context } = await open.gather({ without: 'telling' });
-  const version = versionsRunning(context).at(-1) ?? context.versions.kubernetes;
-  const found = snapshotOf(context, version);
-  if (found === undefined)
-    throw new SlipwayError(`no host has what etcd had before an upgrade from ${version}`, {
-      code: 'RESTORE_NO_SNAPSHOT',
-      category: 'refused',
-      hint:
-        knownMembers(context) === undefined
-          ? `slipway restore FILE takes a backup; for one of another version, ${WITHOUT_ETCD}`
-          : 'slipway upgrade --rollback first takes the cluster back to the version that it had then; slipway restore FILE takes a backup',
-    });
-  const runner = await open.runner(found.host);
-  const { stdout } = await runner.run(sh`stat -c %s ${found.path} && date -u -r ${found.path} +%FT%TZ && sha256sum <${found.path}`, {
-    silentMs: SILENCE,
-  });
-  const [, size, taken, sha256] = /^(\d+)\n(\S+Z)\n([0-9a-f]{64}) /.exec(stdout) ?? [];
-  if (size === undefined)
-    throw new SlipwayError(`${found.path} cannot be read`, {
-      code: 'RESTORE_NO_SNAPSHOT',
-      category: 'refused',
-      where: { host: found.host },
-      hint: 'look at the file and its disk there; slipway restore FILE takes a backup',
-    });
-  await refuseDroppedKey(open, { ...found, taken: taken! });
-  const read = (): AsyncIterable<Uint8Array> => {
-    const stream = new PassThrough();
-    runner.run(sh`cat ${found.path}`, { stdout: stream, silentMs: SILENCE }).then(
-      () => stream.end(),
-      (error: unknown) => stream.destroy(error as Error),
-    );
-    return stream;
-  };
-  return { size: Number(size), sha256: sha256!, taken: taken!, withKeys: false, read };
+export interface SnapshotRestore {
+  snapshot: Snapshot;
+  confirm: Confirm;
+  /** Asked for the second plan, which can only be made once etcd has the data. */
+  confirmRest: Confirm;
 }
 
 /**
- * Unlike a backup, a snapshot brings no keys along. Throws RESTORE_KEY_DROPPED (refused) where a key was dropped since it was taken, or nothing in it was
- * encrypted with the oldest key that is left. That an older key is named in it says nothing: etcd's file keeps what was written over.
+ * Gives etcd the data of a snapshot, then brings the hosts back into service. Pending edits of the cluster file are left to apply, unless hosts have to be
+ * installed or reconfigured anyway; `pending` counts their steps. Wherever it was ended, it can be begun again.
  */
-export async function refuseDroppedKey(
-  { cluster, state, runner }: OpenCluster,
-  { host, path, taken }: { host: string; path: string; taken: string },
-): Promise<void> {
-  const keys = state.inventory().secrets['encryption-key'];
-  if (keys === undefined || flagReplacing(cluster, 'encryption-key') !== undefined) return;
-  const { generation, oldestSince = 0 } = accepted(keys)[0]!;
-  const mark = `${ENCRYPTED_BY}${encryptionKeyName(generation)}:`;
-  const { code } = await (await runner(host)).run(sh`grep -qF ${mark} ${path}`, { silentMs: SILENCE });
-  if (code === 0 && Date.parse(taken) >= oldestSince) return;
-  throw new SlipwayError(`the Secrets in ${path} are encrypted with a key that slipway secrets rotate has dropped since`, {
-    code: 'RESTORE_KEY_DROPPED',
-    category: 'refused',
-    where: { host },
-    hint: 'a backup of that time has its keys with it: slipway restore FILE',
-  });
-}
-
-/** Gives etcd the data of a snapshot, and makes of the hosts what the cluster file says. Wherever it was ended, it can be begun again. */
-export async function restoreSnapshot(open: OpenCluster, { snapshot, confirm }: { snapshot: Snapshot; confirm: Confirm }): Promise<Finish> {
+export async function restoreSnapshot(
+  open: OpenCluster,
+  { snapshot, confirm, confirmRest }: SnapshotRestore,
+): Promise<Finish & { pending?: number }> {
   const { size, sha256 } = snapshot;
-  const playbook = restoreFromBackup({ size, sha256, run: open.lock.run, at: Date.now() });
-  const whom = { strangers: { restoring: snapshot.withKeys }, restoredEtcd: snapshot.etcd };
-  const pipeline = applying(open, { confirm, playbook, restoring: true, whom });
+  const { directory } = open.state;
+  const noted = await readRemovals(directory);
+  // As the hosts were before anything was changed.
+  let found = { needsApply: true, removed: noted };
+  const pipeline = applying(open, {
+    playbook: restoreFromBackup({ size, sha256, run: open.lock.run, at: Date.now(), removed: noted }),
+    restoring: true,
+    whom: { strangers: { restoring: snapshot.withKeys }, restoredEtcd: snapshot.etcd },
+    keeping: (context) => (needsFullApply(context) ? context : keepingSettings(context)),
+    async confirm(proposal) {
+      if (!(await confirm(proposal))) return false;
+      found = { needsApply: needsFullApply(proposal.context), removed: removedHostNames(proposal.context, noted) };
+      // The API is about to forget them, and this run may be interrupted.
+      await writeRemovals(directory, found.removed);
+      return true;
+    },
+  });
   const finish = await runPipeline({
     ...pipeline,
     operator: (gathered) => {
       const { materials, local } = pipeline.operator(gathered);
       return { materials, local: { ...local, 'send-snapshot': (parameters, doing) => send(parameters as SendParameters, doing) } };
     },
-    // The hosts have forgotten those of before, and the apply that follows may find nothing to change.
+    // The hosts have forgotten those of before, and the run that follows may find nothing to change.
     record: ({ context }) => renewCopies(open, context),
   });
   if (finish.kind === 'declined') return finish;
-  // Somebody has agreed to all of it.
-  const applied = await apply(open, { confirm: async () => true, restoring: true });
+  const rest = { confirm: confirmRest, restoring: true, playbook: afterRestore(found) };
+  const { finish: second, pending } = found.needsApply ? { finish: await apply(open, rest), pending: 0 } : await repair(open, rest);
+  if (second.kind === 'declined') return second;
   for (const { name } of etcdMembers(open.cluster)) await (await open.runner(name)).run(END_RESTORE);
-  return together(finish, applied);
+  return { ...together(finish, second), ...(pending > 0 && { pending }) };
 
   async function send({ host, path }: SendParameters, { progress, signal }: Parameters<LocalHandler>[1]): Promise<void> {
     const script = sh`umask 077\ncat >${path}\n[ "$(sha256sum <${path})" = ${`${sha256}  -`} ]`;

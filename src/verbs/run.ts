@@ -15,6 +15,7 @@ import { serversReliedOn } from './guards/quorum.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { noteDebts } from './owed.ts';
 import { refuseUnwritable } from './own-files.ts';
+import { noteRemovals } from './removals.ts';
 
 /** What is about to be done, for whoever has to agree to it. */
 export interface Proposal {
@@ -74,6 +75,7 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
       // First, because the copies take the names along.
       try {
         await note(gathered.context, pays && skip.length === 0);
+        if (pays) await noteRemovals(open.state.directory, gathered.context, { removed: pipeline.playbook.verb === 'remove' });
       } finally {
         if (changed !== undefined) await renewCopies(open, changed);
       }

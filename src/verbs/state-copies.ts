@@ -3,6 +3,7 @@ import { join, resolve } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { memberOf, sealed, type Manifest, type Member } from '../backup/archive.ts';
 import type { Lock } from '../backup/encryption.ts';
+import { WAS_ENCRYPTED } from '../backup/state-cipher.ts';
 import { sha256Of } from '../base/digest.ts';
 import { messageOf, SlipwayError } from '../base/errors.ts';
 import { scriptOf } from '../base/scripts.ts';
@@ -14,13 +15,15 @@ import { wasRead, type Context } from '../phases/context/context.ts';
 import { clusterId, everyHost } from '../phases/context/gather.ts';
 import { ownIdentity } from '../phases/context/identity.ts';
 import { writePrivateFile } from '../pki/private-files.ts';
-import { INVENTORY } from '../pki/state-files.ts';
+import { INVENTORY, readKeyFile } from '../pki/state-files.ts';
 import { fixedValues } from '../view/fixed.ts';
 import { readAnswering } from './answering.ts';
 import { FIXED_VALUES } from './fixed-in-backup.ts';
 import { NAMES, readNodeNames } from './node-names.ts';
+import { readNotes } from './notes.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { lockPathOf } from './open/store.ts';
+import { REMOVALS } from './removals.ts';
 
 /**
  * Names of the copies that a state directory is as new as, or newer than; the last one is its own. They go along with every copy: so whoever has one can tell
@@ -42,6 +45,8 @@ export async function keptByOperator({ file, state }: Operator, context: Context
     memberOf(FIXED_VALUES, `${JSON.stringify(fixedValues(context), null, 2)}\n`),
     ...[...(await state.files())].map(([name, bytes]) => memberOf(`state/${name}`, bytes)),
     ...(Object.keys(names).length > 0 ? [memberOf(`state/${NAMES.file}`, JSON.stringify(names))] : []),
+    memberOf(`state/${REMOVALS.file}`, JSON.stringify(await readNotes(state.directory, REMOVALS))),
+    ...((await readKeyFile(state.directory)) ? [memberOf(WAS_ENCRYPTED, '')] : []),
   ];
 }
 

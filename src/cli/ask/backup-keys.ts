@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import type { Keys } from '../../backup/encryption.ts';
 import { messageOf, SlipwayError } from '../../base/errors.ts';
 import { hide } from '../../base/secrets.ts';
+import type { StatePassphrase } from '../../verbs/restore.ts';
 import type { GlobalOptions } from '../commands/options.ts';
 import type { Io } from '../io.ts';
 import { askSecret } from './ask.ts';
@@ -62,6 +63,17 @@ export async function askPassphrase(kind: 'new' | 'known', { options, io, of = '
   if (of === 'state') typed.set(io.secrets, passphrase);
   return passphrase;
 }
+
+/** Encrypts a state directory that is restored or pulled if the original was encrypted, or if the environment has a passphrase for it. */
+export const askStatePassphrase =
+  ({ options, io }: Asking): StatePassphrase =>
+  async ({ wasEncrypted }) => {
+    const { variable, fileVariable } = locked.state;
+    const isGiven = Boolean(io.secrets[variable] || io.env[fileVariable]);
+    if (!isGiven && !wasEncrypted) return undefined;
+    if (!isGiven) io.stderr.write('The state directory was encrypted, and will be encrypted here too. Its passphrase may be a new one.\n');
+    return askPassphrase('new', { options, io, of: 'state' });
+  };
 
 /** What opens a file: the private keys of `identity`, or a passphrase. Throws BACKUP_KEY_WRONG (usage) where only a private key would. */
 export async function askKeys(

@@ -1,10 +1,12 @@
 import { readBackup, type Backup } from '../../backup/archive.ts';
 import { wantsPassphrase } from '../../backup/encryption.ts';
 import { SlipwayError } from '../../base/errors.ts';
+import { age, size } from '../../base/words.ts';
 import { DATA } from '../../components/etcd.ts';
 import { isEtcdMember } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import { begunWith } from '../../phases/restore-backup.ts';
+import { openLocalSnapshot, snapshotBeforeUpgrade } from '../../verbs/host-snapshots.ts';
 import { readNodeNames } from '../../verbs/node-names.ts';
 import {
   bringBackFiles,
@@ -12,12 +14,11 @@ import {
   refuseOtherFile,
   restore as restoreFrom,
   restoreSnapshot,
-  snapshotBeforeUpgrade,
   snapshotIn,
   type Snapshot,
 } from '../../verbs/restore.ts';
 import type { Confirm } from '../../verbs/run.ts';
-import { askKeys } from '../ask/backup-keys.ts';
+import { askKeys, askStatePassphrase } from '../ask/backup-keys.ts';
 import { confirmByName, refuseWrongName } from '../ask/confirm-name.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
 import type { Io } from '../io.ts';
@@ -36,22 +37,26 @@ interface Call {
   name: string | undefined;
 }
 
-/** Brings etcd back, from a backup, from what an upgrade has saved or from the one member that is left of it, after the cluster's name was typed. */
+/** Brings etcd back, from a backup, from a local snapshot, from what an upgrade has saved or from the one member that is left of it, after the cluster's name was typed. */
 export const restore: Handler = async ({ args: [file], options: given }, io) => {
   const call: Call = { options: globalOptions(given), io, name: given['confirm'] as string | undefined };
   const member = given['fromMember'] as string | undefined;
   const [beforeUpgrade, discards] = [given['beforeUpgrade'] === true, given['discard'] === true];
-  const ways = [file !== undefined, member !== undefined, beforeUpgrade, discards].filter(Boolean);
+  const snapshot = given['snapshot'] as string | true | undefined;
+  const ways = [file !== undefined, snapshot !== undefined, member !== undefined, beforeUpgrade, discards].filter(Boolean);
   if (ways.length !== 1)
     throw new SlipwayError(
-      ways.length === 0 ? 'restore from what?' : 'only one of a backup, --before-upgrade, --from-member and --discard can be meant',
+      ways.length === 0
+        ? 'restore from what?'
+        : 'only one of a backup, --snapshot, --before-upgrade, --from-member and --discard can be meant',
       {
         code: 'OPTION_INVALID',
         category: 'usage',
-        hint: 'slipway restore FILE, with what slipway backup has written; or slipway restore --from-member HOST, with the host whose etcd is left',
+        hint: 'slipway restore FILE, with what slipway backup has written; slipway restore --snapshot, for the newest local snapshot; or slipway restore --from-member HOST, with the host whose etcd is left',
       },
     );
   if (file !== undefined) return fromBackup(await openBackup(file, { ...call, identity: given['identity'] as string | undefined }), call);
+  if (snapshot !== undefined) return fromLocalSnapshot(snapshot === true ? undefined : snapshot, call);
   if (beforeUpgrade)
     return withSession('restore', call, async (session) => fromSnapshot(session, { snapshot: await snapshotBeforeUpgrade(session), call }));
   return member === undefined ? discardKept(call) : fromMember({ member, othersAreGone: given['othersAreGone'] === true }, call);
@@ -65,12 +70,24 @@ async function fromBackup(backup: Backup, call: Call): Promise<number> {
   const { cluster } = backup.manifest;
   refuseWrongName(cluster, name);
   await refuseOtherFile(options, backup);
-  const written = await bringBackFiles(options.file, backup);
+  const written = await bringBackFiles(options.file, backup, askStatePassphrase(call));
   if (written.length > 0) io.stderr.write(`From the backup: ${written.join(', ')}\n`);
   // A backup from the middle of an upgrade has the cluster file of before, and any may have an edit that apply refused.
   await refuseOtherFile(options, backup);
   return withSession('restore', { options, io }, (session) => fromSnapshot(session, { snapshot: snapshotIn(backup), call }));
 }
+
+const fromLocalSnapshot = (name: string | undefined, call: Call): Promise<number> =>
+  withSession('restore', call, async (session) => {
+    refuseWrongName(session.cluster.name, call.name);
+    const { snapshot, chosen, all } = await openLocalSnapshot(session, name);
+    const lines = all.map(
+      (one) => `  ${one.name}  ${age(Date.now() - one.time)} old, ${size(one.bytes)}${one.name === chosen.name ? '  (selected)' : ''}`,
+    );
+    await session.settleDisplay();
+    call.io.stderr.write(`Local snapshots:\n${lines.join('\n')}\n`);
+    return fromSnapshot(session, { snapshot, call });
+  });
 
 async function fromSnapshot(session: CommandSession, { snapshot, call }: { snapshot: Snapshot; call: Call }): Promise<number> {
   const { name } = session.cluster;
@@ -81,17 +98,24 @@ async function fromSnapshot(session: CommandSession, { snapshot, call }: { snaps
       : `Everything that ${name} was told since ${snapshot.taken} will be gone.`;
     return confirming(session, call, warning)(proposal);
   };
-  const finish = await restoreSnapshot(session, { snapshot, confirm });
-  return ending(session, { finish, options: call.options, io: call.io }, (took) => done(took, asItWas(session.cluster, snapshot)));
+  const { options, io } = call;
+  const confirmRest = confirmPlan(session, {
+    options: { ...options, yes: options.yes || call.name !== undefined },
+    io,
+    note: 'etcd has the restored data, and these steps finish the restore. If you decline, run the same command again to resume.',
+  });
+  const { pending = 0, ...finish } = await restoreSnapshot(session, { snapshot, confirm, confirmRest });
+  return ending(session, { finish, options, io, ...(pending > 0 && { pending }) }, (took) =>
+    done(took, asItWas(session.cluster, snapshot)),
+  );
 }
 
-/** What somebody should know of a cluster that has the data of a snapshot. Which hosts were removed since, nothing tells any more. */
-export const asItWas = ({ name, addons }: Cluster, { taken }: Pick<Snapshot, 'taken'>): string[] => [
+/** What somebody should know of a cluster that has the data of a snapshot. */
+const asItWas = ({ name, addons }: Cluster, { taken }: Pick<Snapshot, 'taken'>): string[] => [
   `${name} is as it was at ${taken}, and works.`,
   ...(addons.manifests.length > 0
     ? ['So is what spec.addons.manifests names: slipway apply brings it up to date, and deletes what has left these files since.']
     : []),
-  'A host that was removed as dead since then is refused no more: write it to the cluster file again, then slipway remove HOST --dead.',
   `Where etcd had data before, they are kept in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
 ];
 

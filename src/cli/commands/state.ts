@@ -7,7 +7,7 @@ import { decryptState, encryptState } from '../../verbs/open/state.ts';
 import { pullState, type Pulled } from '../../verbs/pull-state.ts';
 import { pushState } from '../../verbs/state-copies.ts';
 import { lastWords } from '../io.ts';
-import { askKeys, askPassphrase } from '../ask/backup-keys.ts';
+import { askKeys, askPassphrase, askStatePassphrase } from '../ask/backup-keys.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { withSession } from '../run/session.ts';
 import { seconds } from '../style.ts';
@@ -40,7 +40,11 @@ export const pull: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const identity = given['identity'] as string | undefined;
   return withSession('state pull', { options, io }, async (session) => {
-    const pulled = await pullState(session, ({ name, wantsPassphrase }) => askKeys(name, { options, io, identity, wantsPassphrase }));
+    const pulled = await pullState(
+      session,
+      ({ name, wantsPassphrase }) => askKeys(name, { options, io, identity, wantsPassphrase }),
+      askStatePassphrase({ options, io }),
+    );
     const ms = await session.end();
     lastWords(io, `Done in ${seconds(ms)}: ${outcomes[pulled]}\n`);
     return exitCodes.ok;

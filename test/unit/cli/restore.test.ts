@@ -62,6 +62,23 @@ test('a backup from the middle of an upgrade is refused the first time as the se
   expect(await restored('1.37.2', OLDER)).toContain('demo is as it was');
 });
 
+test('the keys of an encrypted state directory are not written without a passphrase', async () => {
+  expect(await restored('1.37.2', CLUSTER, { files: { 'state-encrypted': '' } })).toMatch(/PASSPHRASE_NEEDED[^]*SLIPWAY_STATE_PASSPHRASE/);
+  expect([existsSync(at('demo.state')), existsSync(at('demo.state.restored'))]).toEqual([false, false]);
+});
+
+test('the second plan of a restore is shown', async () => {
+  restoreSnapshot.mockImplementation(async ({ cluster }, { confirmRest }) => {
+    const context = { ...contextOf(), cluster };
+    const action = { kind: 'script', script: ':' } as const;
+    const step = stepOf({ id: 'cp-1/p/file', host: 'cp-1', phase: 'p', summary: 'write it', reason: '', lane: 'main', action });
+    const plan = { ...makePlan({ phases: [] }, context, {}), steps: [step] };
+    expect(await confirmRest({ plan, context, diffs: {} })).toBe(true);
+    return { kind: 'unchanged', pending: 2 };
+  });
+  expect(await restored('1.36.3', OLDER)).toMatch(/cp-1: write it[^]*2 more steps, which are left to slipway apply/);
+});
+
 test('nothing comes back beside a cluster file of another version', async () => {
   await writeFile(at('cluster.yaml'), OLDER);
   expect(await restored('1.37.2', CLUSTER)).toContain('BACKUP_OTHER_VERSION');

@@ -1,12 +1,13 @@
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { parseCluster } from '../../../src/config/parse.ts';
-import { openState, stateDirectory } from '../../../src/pki/state.ts';
+import { stateDirectory } from '../../../src/pki/state.ts';
 import { readNodeNames } from '../../../src/verbs/node-names.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
+import { encryptState, openAnyState } from '../../../src/verbs/open/state.ts';
 import { pullState, type Pulled } from '../../../src/verbs/pull-state.ts';
 import { copyState } from '../../../src/verbs/state-copies.ts';
 import { shellHost, type ShellHost } from '../../helpers/shell-host.ts';
@@ -33,8 +34,9 @@ describe('copies of the state directory on the hosts', () => {
     await mkdir(join(root, name));
     await writeFile(file, text);
     const { cluster } = parseCluster(text, file);
+    const passphrase = async (): Promise<string> => `${name}'s passphrase`;
     const run = async <T>(work: (open: OpenCluster) => Promise<T>): Promise<T> => {
-      const state = await openState(stateDirectory(file, cluster.name), { cluster: cluster.name });
+      const state = await openAnyState(stateDirectory(file, cluster.name), { cluster: cluster.name, passphrase });
       try {
         return await work({ cluster, file, state, runner: async (host: string) => hosts[host]! } as unknown as OpenCluster);
       } finally {
@@ -55,7 +57,15 @@ describe('copies of the state directory on the hosts', () => {
             lock: { recipients: [await identityToRecipient(identity)] },
           }),
         ),
-      pull: (): Promise<Pulled> => run((open) => pullState(open, async () => ({ identities: [identity] }))),
+      pull: (): Promise<Pulled> =>
+        run((open) =>
+          pullState(
+            open,
+            async () => ({ identities: [identity] }),
+            async ({ wasEncrypted }) => (wasEncrypted ? `${name}'s passphrase` : undefined),
+          ),
+        ),
+      encrypt: () => encryptState(stateDirectory(file, cluster.name), { cluster: cluster.name, passphrase }),
       directory: stateDirectory(file, cluster.name),
       keeps: async (): Promise<string[]> => {
         const text = await readFile(join(stateDirectory(file, cluster.name), 'inventory.json'), 'utf8');
@@ -88,6 +98,23 @@ describe('copies of the state directory on the hosts', () => {
     await expect(bob.pull()).rejects.toMatchObject({ code: 'STATE_DIVERGED' });
     expect(await bob.keeps()).toEqual(['first', 'fourth', 'second']);
   });
+
+  test('of an encrypted directory are pulled encrypted, with the passphrase of the second operator', async () => {
+    hosts = { 'cp-1': shellHost('cp-1', { root: join(root, 'encrypted') }) };
+    const [kim, lee] = [await operator('kim'), await operator('lee')];
+    await kim.make('first');
+    await writeFile(join(root, 'kim', 'cluster.lock'), '{}\n');
+    await kim.encrypt();
+    await kim.push('cp-1');
+    expect(await lee.pull()).toBe('written');
+    const files = await readdir(lee.directory, { recursive: true });
+    expect(files.filter((name) => /key|first/.test(name)).sort()).toEqual([
+      'authorities/kubernetes.1.key.age',
+      'key.age',
+      'secrets/first.1.age',
+    ]);
+    expect(await lee.pull()).toBe('same');
+  }, 60_000);
 
   test('say which nodes the hosts without a name are', async () => {
     hosts = { 'cp-1': shellHost('cp-1', { root: join(root, 'named') }) };
