@@ -27,8 +27,8 @@ export const backup: VerifyCheck = {
   covers: isEtcdMember,
   applies: ({ cluster }) => cluster.backup !== undefined,
   probe: (host, context) =>
-    isEtcdMember(host)
-      ? `${timerProbe(context, host, SCHEDULED)}\n(\n${BACKUP_PROBE.script}\n)\n${inspectDestinations(context.cluster.backup!)}`
+    isEtcdMember(host) && context.cluster.backup
+      ? `${timerProbe(context, host, SCHEDULED)}\n(\n${BACKUP_PROBE.script}\n)\n${inspectDestinations(context.cluster.backup)}`
       : undefined,
   run(context) {
     const { cluster, now } = context;
@@ -42,7 +42,7 @@ export const backup: VerifyCheck = {
     const unasked = (knownMembers(context)?.members ?? []).flatMap(({ name }) => (context.leftOut.includes(name) ? [name] : []));
     if (unasked.length > 0 && !writesOnEveryMember(cluster))
       return verdict(failingOnlyWhenAsked(context, ofSetup), {
-        message: `not known without ${list(unasked)}: slipway verify asks all members of etcd`,
+        message: `not known without ${list(unasked)}: slipway verify checks all etcd members`,
       });
     const { last } = backups;
     return verdict(failingOnlyWhenAsked(context, [...runFindings(backups, now), ...ofSetup]), {

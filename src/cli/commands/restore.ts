@@ -110,7 +110,7 @@ async function fromSnapshot(session: CommandSession, { snapshot, call }: { snaps
   );
 }
 
-/** What somebody should know of a cluster that has the data of a snapshot. */
+/** The closing message of a restore from a snapshot. */
 const asItWas = ({ name, addons }: Cluster, { taken }: Pick<Snapshot, 'taken'>): string[] => [
   `${name} is as it was at ${taken}, and works.`,
   ...(addons.manifests.length > 0

@@ -1,6 +1,7 @@
 import { groupBy } from '../../base/group.ts';
 import { kubelet } from '../../components/kubelet.ts';
 import type { Host } from '../../config/cluster.ts';
+import { isPresent } from '../../engine/state.ts';
 import { registeredNodes, type Node } from '../../view/nodes.ts';
 import { unitStep } from '../steps/step-ids.ts';
 import { oncePerContext, wasRead, type Context } from './context.ts';
@@ -34,4 +35,6 @@ export const knownAddress = (context: Context, host: Host): string | undefined =
 
 /** Names of the hosts that have been nodes of a working cluster, whether its API responds now or not: a kubelet is first started when an API server is ready. */
 export const nodesThatHadApi = ({ states }: Context): string[] =>
-  Object.entries(states).flatMap(([name, { recorded }]) => (unitStep({ name }, kubelet) in recorded ? name : []));
+  Object.entries(states).flatMap(([name, { recorded, units }]) =>
+    isPresent(units['kubelet.service']) && unitStep({ name }, kubelet) in recorded ? name : [],
+  );

@@ -14,7 +14,8 @@ for s_r in success failure; do sed "s/^/$s_r /" "$RESULTS/$s_r" 2>/dev/null; don
 # The last run that this host completed or left to another member; without one, systemd's stamp dates from the start of the timer.
 s_last=$(cat "$RESULTS/success" "$RESULTS/skipped" 2>/dev/null | cut -d ' ' -f 1 | sort -n | tail -n 1)
 [ -n "$s_last" ] || s_last=$(stat -c %Y "/var/lib/systemd/timers/stamp-$TIMER" 2>/dev/null)
-s_due=$(systemd-analyze calendar --base-time="@$s_last" "$(sed -n 's/^OnCalendar=//p' "$TIMER_FILE")" 2>/dev/null | sed -n 's/^.*: \(.* UTC\)$/\1/p')
+s_due=$(systemd-analyze calendar --base-time="@$s_last" "$(sed -n 's/^OnCalendar=//p' "$TIMER_FILE")" 2>/dev/null |
+  sed -nE 's/^ *(Next elapse|\(in UTC\)): (.* UTC)$/\2/p')
 [ -z "$s_due" ] || echo "due $(date -d "$s_due" +%s)"
 set -- "$COPIES"/*.age
 [ -e "$1" ] || echo 'state missing'

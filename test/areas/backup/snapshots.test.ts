@@ -95,9 +95,9 @@ systemctl show -P TimersMonotonic slipway-snapshot.timer`,
         expect.stringContaining('has no future date'),
         'the backup destination /mnt/gone does not exist',
       ]);
-      await applyWith('schedule: yearly');
+      await applyWith('schedule: yearly UTC');
       expect(await errors()).toEqual([]);
-      expect(await applyWith('schedule: yearly')).toContain('Nothing to change');
+      expect(await applyWith('schedule: yearly UTC')).toContain('Nothing to change');
     });
 
     test('is unhealthy when the last one has vanished or is overdue', async () => {
