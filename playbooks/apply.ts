@@ -21,6 +21,7 @@ import { removedHosts } from '../src/phases/removed-hosts.ts';
 import { endRestore } from '../src/phases/restore-backup.ts';
 import { reviveNodes, reviveServers } from '../src/phases/revive.ts';
 import { runtime } from '../src/phases/runtime.ts';
+import { snapshots } from '../src/phases/snapshots.ts';
 import { saveEtcd } from '../src/phases/upgrade/save-etcd.ts';
 import { userManifests } from '../src/phases/user-manifests.ts';
 import { checkBundle } from '../src/verbs/guards/bundle.ts';
@@ -73,6 +74,7 @@ export const apply: Playbook<Context, OpenCluster> = {
     ready,
     nodes,
     userManifests,
+    snapshots,
     backup,
     certificateWarnings,
   ],

@@ -4,7 +4,7 @@ import { applying, proposalOf, type ChangingOptions, type PlanningOptions, type 
 import { carryOut, type Carried, type Proposal } from './run.ts';
 import { refuseForeignPlan, refuseOtherPlan, type SavedPlan } from './saved-plan.ts';
 
-export interface ApplyOptions extends ChangingOptions, Pick<Wanted, 'restoring'> {
+export interface ApplyOptions extends ChangingOptions, Pick<Wanted, 'restoring' | 'playbook'> {
   /** The only plan that may be carried out. */
   saved?: SavedPlan | undefined;
   /** The id of another cluster whose hosts may be changed, too. */

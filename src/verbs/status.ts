@@ -5,6 +5,7 @@ import { groupBy } from '../base/group.ts';
 import { DAY } from '../base/time.ts';
 import { count } from '../base/words.ts';
 import { admission } from '../checks/verify/admission.ts';
+import { hasOffHostDestination } from '../checks/verify/backup.ts';
 import { certificates, firstEnds, SOON } from '../checks/verify/certificates.ts';
 import { NO_QUORUM } from '../checks/verify/etcd.ts';
 import { judgeSysctls } from '../checks/verify/forwarding.ts';
@@ -18,10 +19,11 @@ import { isPresent } from '../engine/state.ts';
 import type { Context } from '../phases/context/context.ts';
 import { knownName, nodeOf } from '../phases/context/known-nodes.ts';
 import { keepingSettings } from '../phases/context/keeping.ts';
-import { backupsFrom, STATE_BEHIND } from '../view/backups.ts';
+import { backupsFrom } from '../view/backups.ts';
 import { hasLostData } from '../view/members.ts';
 import { registeredNodes, type Node } from '../view/nodes.ts';
 import { runningOn, type Running } from '../view/running.ts';
+import { localSnapshots } from '../view/snapshots.ts';
 import { driftOf, nothingCompared, type Comparison } from './drift.ts';
 import { versionHint } from './guards/changes.ts';
 import { identityProblem } from './guards/identity.ts';
@@ -49,6 +51,10 @@ export interface ClusterStatus {
   hosts: HostStatus[];
   /** Where the cluster file has a schedule for them. */
   backups?: BackupStatus;
+  /** The local etcd snapshots on the hosts that were read, newest first. */
+  snapshots: { name: string; host: string; time: string; bytes: number }[];
+  /** Whether scheduled backups go to a bucket or a network file system; undefined: not known. */
+  offHostBackups?: boolean | undefined;
   problem?: { code: string; message: string; hint: string | undefined };
 }
 
@@ -119,8 +125,9 @@ export async function status(open: OpenCluster, { drift }: { drift: boolean }): 
   const known = withHeldCertificates(read, answers);
   const problems = problemsOf(known, { context: gathered.context, problem, answers });
   const told = problem ? { problem: { code: problem.code, message: problem.message, hint: problem.hint } } : {};
+  const offHostBackups = isInstalled(read) ? hasOffHostDestination(open.cluster, answers) : undefined;
   const ok = !problems.some(({ severity }) => severity === 'error');
-  return { report: { ...known, ok, problems, ...told, ...comparison }, problem, comparison };
+  return { report: { ...known, offHostBackups, ok, problems, ...told, ...comparison }, problem, comparison };
 }
 
 const isInstalled = ({ hosts }: Pick<Known, 'hosts'>): boolean =>
@@ -142,8 +149,7 @@ function problemsOf(
   known: Known,
   { context, problem, answers }: { context: Context; problem: SlipwayError | undefined; answers: readonly Answer[] },
 ): Problem[] {
-  const { hosts, versions, backups } = known;
-  const { stopped, behind } = backups ? backupsFrom(context) : { stopped: [], behind: [] };
+  const { hosts, versions } = known;
   const silent = hosts.flatMap(({ name, error }): Problem[] =>
     error === undefined
       ? []
@@ -186,10 +192,6 @@ function problemsOf(
           ),
         ]
       : []),
-    ...(backups?.failed ? [warned([backups.failed.host], 'the last scheduled backup failed', 'slipway verify tells more')] : []),
-    // The other members leave the backup to one whose etcd answers.
-    ...(stopped.length > 0 ? [warned(stopped, 'the timer of its backups does not run', 'slipway apply')] : []),
-    ...(behind.length > 0 ? [warned(behind, STATE_BEHIND, 'slipway apply')] : []),
   ];
 }
 
@@ -264,6 +266,7 @@ export function everythingOf({ context }: Gathered<Context>, debts: readonly (De
     versions: { ...ways, supportEnds: supportEnds(ways.running[0] ?? versions.kubernetes) },
     time: new Date(now).toISOString(),
     ...(cluster.backup ? { backups: backupStatus(context) } : {}),
+    snapshots: localSnapshots(context).map(({ name, host, time, bytes }) => ({ name, host, time: new Date(time).toISOString(), bytes })),
     hosts: cluster.hosts.map((host, i) => {
       const owed = debts[i];
       const error = unread.find((one) => one.host.name === host.name)?.error;
@@ -287,7 +290,8 @@ export function everythingOf({ context }: Gathered<Context>, debts: readonly (De
 }
 
 function backupStatus(context: Context): BackupStatus {
-  const { last, failed } = backupsFrom(context);
+  const { last, failures } = backupsFrom(context);
+  const [failed] = failures;
   const timed = <T extends { time: number }>(one: T): Omit<T, 'time'> & { time: string } => ({
     ...one,
     time: new Date(one.time).toISOString(),

@@ -30,6 +30,7 @@ import { privileged } from './privileged.ts';
 import { scheduler } from './scheduler.ts';
 import { scheduling } from './scheduling.ts';
 import { services } from './services.ts';
+import { snapshots } from './snapshots.ts';
 import { units } from './units.ts';
 import { probeHosts, type Seen } from './probe.ts';
 import { alwaysPulls, tryOut } from './trial.ts';
@@ -67,6 +68,7 @@ export const verifyChecks: readonly VerifyCheck[] = [
   metrics,
   auditLog,
   certificates,
+  snapshots,
   backup,
   pods,
   podNetwork,
@@ -133,10 +135,10 @@ export function quickVerify(context: VerifyContext, checks = verifyChecks): Answ
   });
 }
 
-/** What one look tells of the cluster: what its daemons say of themselves, the nodes, and certificates. */
+/** What one look tells of the cluster: what its daemons say of themselves, the nodes, certificates and backups. */
 const glanced: readonly VerifyCheck[] = [
   ...[identity, hosts, units, etcd, apiServer, admission, controllerManager, scheduler, apiEndpoint],
-  ...[kubelet, nodes, flannel, kubeProxy, coredns, certificates],
+  ...[kubelet, nodes, flannel, kubeProxy, coredns, certificates, snapshots, backup],
 ];
 
 /** How the cluster is at this moment: nothing is waited for or tried out, and nobody is asked what the last gathering has told. */

@@ -255,11 +255,12 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'restore',
     arguments: '[backup]',
-    summary: 'bring the cluster back from a backup, or etcd from the one member that is left of it',
+    summary: 'bring the cluster back from a backup or a snapshot, or etcd from the one member that is left of it',
     cluster: true,
     documents: ['Run'],
     options: [
       { flags: '--identity <file>', description: 'the private key of age that opens the backup' },
+      { flags: '--snapshot [name]', description: 'no backup: a local etcd snapshot; default: the newest on any member' },
       {
         flags: '--before-upgrade',
         description: 'no backup: what the last upgrade has saved; after slipway upgrade --rollback',
@@ -274,6 +275,7 @@ export const commands: readonly CommandSpec[] = [
     ],
     examples: [
       'slipway restore prod.backup',
+      'slipway restore --snapshot',
       'slipway restore --before-upgrade',
       'slipway restore --from-member cp-2',
       'slipway restore --discard',

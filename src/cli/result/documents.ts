@@ -182,6 +182,10 @@ export const documents = {
       })
       .optional()
       .describe('Scheduled backups: the last one, and a later one that failed.'),
+    snapshots: many(z.strictObject({ name: text, host: text, time: when('When it was taken'), bytes: z.int() })).describe(
+      'Local etcd snapshots, newest first.',
+    ),
+    offHostBackups: z.boolean().optional().describe('Whether scheduled backups go to a bucket or a network file system.'),
     problem: z.strictObject(why).optional().describe('Why these may be the hosts of another cluster.'),
     drift: many(drift).optional().describe('With --drift: what somebody changed on the hosts.'),
     pending: z.int().optional().describe('With --drift: how many steps the cluster file wants besides.'),

@@ -1,7 +1,7 @@
 import { age, count, list, several } from '../../base/words.ts';
 import type { Comparison } from '../../verbs/drift.ts';
 import { debtText } from '../../verbs/owed.ts';
-import type { BackupStatus, ClusterState, ClusterStatus, HostStatus, Problem } from '../../verbs/status.ts';
+import type { ClusterState, ClusterStatus, HostStatus, Problem } from '../../verbs/status.ts';
 import { placeOf } from '../../view/backups.ts';
 import { table, type Paint } from '../style.ts';
 import { continued } from '../writer.ts';
@@ -24,7 +24,7 @@ export function statusText({ report, problem, comparison }: ClusterState, { pain
       host.units.flatMap(({ name, why }) => (why === undefined ? [] : [`${host.name}: ${name} does not run; ${why}`])),
     ),
   ];
-  const known = [...(report.backups ? backupText(report.backups, Date.parse(report.time)) : []), ...versionsText(report, columns)];
+  const known = [...backupText(report), ...versionsText(report, columns)];
   return [
     ...(problem ? [errorText(problem, paint)] : [headline(report, first, paint)]),
     '',
@@ -94,11 +94,13 @@ function notReadText({ name, error }: HostStatus, { paint, told }: { paint: Pain
   ];
 }
 
-function backupText({ last, failed }: BackupStatus, now: number): string[] {
-  const ago = (time: string): string => `${age(now - Date.parse(time))} ago`;
+function backupText({ time: now, snapshots: [snapshot], backups, offHostBackups }: ClusterStatus): string[] {
+  const ago = (time: string): string => `${age(Date.parse(now) - Date.parse(time))} ago`;
+  const last = backups?.last;
   return [
-    last ? `Last scheduled backup: ${ago(last.time)}, ${placeOf(last)}` : 'No scheduled backup was made yet.',
-    ...(failed ? [`${failed.host}: the backup of ${ago(failed.time)} failed: ${continued(failed.why)}`] : []),
+    ...(snapshot ? [`Last local etcd snapshot: ${ago(snapshot.time)}, ${snapshot.name}`] : []),
+    ...(backups ? [last ? `Last scheduled backup: ${ago(last.time)}, ${placeOf(last)}` : 'No scheduled backup was made yet.'] : []),
+    ...(offHostBackups === false ? ['No off-host backup destination: add a bucket or a network mount to spec.backup.to.'] : []),
   ];
 }
 

@@ -9,6 +9,7 @@ import { CERTIFICATES_PROBE } from '../../components/certificates.ts';
 import { ETCD_USER } from '../../components/etcd.ts';
 import { components } from '../../components/index.ts';
 import { sysctls } from '../../components/node.ts';
+import { SNAPSHOTS_PROBE } from '../../components/snapshots.ts';
 import { apiServiceAddress, BIN, controlPlanes, isServer } from '../../components/topology.ts';
 import { nthAddress } from '../../config/addresses.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
@@ -371,6 +372,7 @@ const inspectRequest: InspectRequest = {
     UPGRADES_PROBE,
     IDENTITY_PROBE,
     STAGES_PROBE,
+    SNAPSHOTS_PROBE,
     BACKUP_PROBE,
     STATE_COPY_PROBE,
     CERTIFICATES_PROBE,

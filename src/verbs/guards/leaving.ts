@@ -84,10 +84,12 @@ export const warnOfLiving =
 export function warnOfLastBackup(context: Context, { emit }: Pick<OpenCluster, 'emit'>): void {
   if (!context.cluster.backup?.to.every((place) => place === LOCAL_BACKUPS)) return;
   const { last } = backupsFrom(context);
+  const staying = context.cluster.hosts.filter((host) => !plannedHosts(context).includes(host));
+  const othersHaveOne = backupsFrom({ ...context, cluster: { ...context.cluster, hosts: staying } }).last !== undefined;
   for (const host of plannedHosts(context).filter(isEtcdMember)) {
     const warn = (message: string, hint: string): void => emit({ code: 'warning', host: host.name, message, hint });
     if (!wasRead(context, host)) warn('the scheduled backups that it has made are only there', 'make another one: slipway backup');
-    else if (last?.host === host.name)
+    else if (last?.host === host.name && !othersHaveOne)
       warn(
         `the last scheduled backup is only there, and leaves the cluster with it: ${last.path}`,
         'copy it from there, or make another one: slipway backup',

@@ -51,7 +51,7 @@ jest.unstable_mockModule('../../../src/verbs/state-copies.ts', () => ({
   copyState: async () => void copied.push(stageOf(state.inventory(), 'encryption-key')),
 }));
 const { rotate } = await import('../../../src/verbs/rotate.ts');
-const { refuseDroppedKey } = await import('../../../src/verbs/restore.ts');
+const { refuseDroppedKey } = await import('../../../src/verbs/host-snapshots.ts');
 
 function rotated(options: Partial<RotateOptions>, cluster = fresh.cluster): ReturnType<typeof rotate> {
   const gather = async (): Promise<{ context: Context }> => ({ context: { ...fresh, inventory: state.inventory(), now: Date.now() } });

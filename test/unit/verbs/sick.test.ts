@@ -16,7 +16,12 @@ import { contextOf } from '../phases/context.ts';
 import { installed } from '../phases/installed.ts';
 
 const DEPLOYMENT = '{"spec":{},"status":{"availableReplicas":1}}\n@pods\n';
-const WELL: Readonly<Record<string, string>> = { admission: 'accepted', 'api-server': 'readyz check passed', coredns: DEPLOYMENT };
+const WELL: Readonly<Record<string, string>> = {
+  admission: 'accepted',
+  'api-server': 'readyz check passed',
+  coredns: DEPLOYMENT,
+  snapshots: `schedule waiting\nscheduled ${contextOf().now / 1000}`,
+};
 
 /** A cluster that was gathered like this, and whose hosts answer each probe as `prints` has it, or that all is well. */
 function opened(context: Context, prints: Readonly<Record<string, string>> = {}): OpenCluster {

@@ -929,10 +929,13 @@ test('nothing is known of the audit log of an API server that does not answer', 
 
 test('the last backup is not judged without a member of etcd that may have made it', () => {
   const members = ['cp-1', 'cp-2'].map((name, i) => `member, ${i}a, started, ${name}, https://10.0.0.1${i}:2380, x, false`).join('\n');
-  const situation = { states: { 'cp-1': { ...emptyState, probes: { members } } }, printed: { 'cp-1': 'timer active\nfailure 1 long ago' } };
+  const situation = {
+    states: { 'cp-1': { ...emptyState, probes: { members } } },
+    printed: { 'cp-1': 'schedule waiting\nfailure 1 long ago' },
+  };
   expect(ask('backup', { ...situation, leftOut: ['cp-2'] })).toMatchObject({
     ok: 'pass',
     message: expect.stringContaining('not known without cp-2'),
   });
-  expect(ask('backup', { ...situation, leftOut: ['w-9'] }).ok).toBe('warn');
+  expect(ask('backup', { ...situation, leftOut: ['w-9'] }).ok).toBe('fail');
 });
