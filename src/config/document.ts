@@ -1,6 +1,8 @@
-import { type Document, LineCounter, isAlias, isMap, isNode, isScalar, isSeq, type Node, parseDocument, visit } from 'yaml';
+import { type Document, LineCounter, isMap, isNode, isScalar, isSeq, type Node, type Pair, YAMLParseError, type YAMLMap } from 'yaml';
 import { messageOf, type Where } from '../base/errors.ts';
+import { once } from '../base/once.ts';
 import { valueAt } from './issues.ts';
+import { expandAliases, parseYaml } from './limited-yaml.ts';
 import { type Locate, type Path, type Problem, problemsError } from './problem.ts';
 
 export interface ClusterDocument {
@@ -12,24 +14,22 @@ export interface ClusterDocument {
   locate: Locate;
 }
 
-/** Every host may refer to the same anchor, and that to others: the library's own limit of 100 is for smaller documents. */
-export const ALIASES = { maxAliasCount: 100_000 };
-
 /** Reads YAML 1.2 with positions. Throws SlipwayErrors (CLUSTER_FILE_INVALID) for everything that is wrong with it as YAML. */
 export function readDocument(text: string, file: string): ClusterDocument {
   const lineCounter = new LineCounter();
-  const document = parseDocument(text, {
-    lineCounter,
-    uniqueKeys: true,
-    merge: true,
-    version: '1.2',
-    prettyErrors: false,
-    logLevel: 'error',
-  });
   const at = (offset: number): Where => {
     const { line, col } = lineCounter.linePos(offset);
     return { file, line: Math.max(1, line), column: Math.max(1, col) };
   };
+  let document: Document.Parsed;
+  try {
+    document = parseYaml(text, lineCounter);
+    expandAliases(document);
+  } catch (error) {
+    if (!(error instanceof YAMLParseError)) throw error;
+    const hint = 'Check that this is the right file, and that no script wrote more into it than intended.';
+    throw problemsError([{ path: [], message: error.message, hint }], file, () => at(error.pos[0]));
+  }
   const syntaxProblems: (Problem & { offset: number })[] = document.errors.map((error) => ({
     path: [],
     offset: error.pos[0],
@@ -44,49 +44,38 @@ export function readDocument(text: string, file: string): ClusterDocument {
     });
   }
   const told = new Set<string>();
-  const once = syntaxProblems.filter(({ offset, message }) => !told.has(`${offset} ${message}`) && told.add(`${offset} ${message}`));
-  if (once.length > 0) {
-    const offsets = new Map<Path, number>(once.map((problem) => [problem.path, problem.offset]));
-    throw problemsError(once, file, (path) => at(offsets.get(path) ?? 0));
+  const distinct = syntaxProblems.filter(({ offset, message }) => !told.has(`${offset} ${message}`) && told.add(`${offset} ${message}`));
+  if (distinct.length > 0) {
+    const offsets = new Map<Path, number>(distinct.map((problem) => [problem.path, problem.offset]));
+    throw problemsError(distinct, file, (path) => at(offsets.get(path) ?? 0));
   }
   const locate: Locate = (path, atKey) => at(offsetOf(document, path, atKey));
   try {
     return { ...valuesOf(document), locate };
   } catch (error) {
-    throw problemsError([{ path: [], message: `cannot be read as YAML: ${messageOf(error)}` }], file, () => at(firstBadAlias(document)));
+    throw problemsError([{ path: [], message: `cannot be read as YAML: ${messageOf(error)}` }], file, () => at(0));
   }
 }
 
 /** Keys and the values of flags are text: 1.10 must not become 1.1, nor 0644 or 1e3 another number. */
 function valuesOf(document: Document.Parsed): Pick<ClusterDocument, 'value' | 'written'> {
-  keepNumbersAsText(document, (place) => place === 'key');
-  const value: unknown = document.toJS(ALIASES);
-  keepNumbersAsText(document, () => true);
-  const written: unknown = document.toJS(ALIASES);
+  keepNumbersAsText(document.contents, 'keys');
+  const value: unknown = document.toJS();
+  keepNumbersAsText(document.contents, 'all');
+  const written: unknown = document.toJS();
   const components = valueAt(written, ['spec', 'components']);
   if (components !== undefined) Object.assign(valueAt(value, ['spec']) as object, { components });
   return { value, written };
 }
 
-function keepNumbersAsText(document: Document.Parsed, isMeant: (place: unknown) => boolean): void {
-  visit(document, {
-    Scalar(place, scalar) {
-      if (isMeant(place) && typeof scalar.value === 'number') scalar.value = scalar.source ?? scalar.value;
-    },
-  });
-}
-
-/** The offset of the first alias without an anchor, else the beginning. */
-function firstBadAlias(document: Document.Parsed): number {
-  let offset = 0;
-  visit(document, {
-    Alias(_, alias) {
-      if (alias.resolve(document) !== undefined) return undefined;
-      offset = alias.range?.[0] ?? 0;
-      return visit.BREAK;
-    },
-  });
-  return offset;
+function keepNumbersAsText(node: unknown, which: 'keys' | 'all'): void {
+  if (isSeq(node)) for (const item of node.items) keepNumbersAsText(item, which);
+  else if (isMap(node))
+    for (const { key, value } of node.items) {
+      keepNumbersAsText(key, 'all');
+      keepNumbersAsText(value, which);
+    }
+  else if (which === 'all' && isScalar(node) && typeof node.value === 'number') node.value = node.source ?? node.value;
 }
 
 function explainYaml(code: string, message: string): { message: string; hint?: string } {
@@ -110,11 +99,10 @@ function offsetOf(document: Document.Parsed, path: Path, atKey: boolean): number
   let node: Node | null = document.contents;
   let offset = node?.range?.[0] ?? 0;
   for (const [i, part] of path.entries()) {
-    if (isAlias(node)) node = node.resolve(document) ?? null;
     let next: unknown;
     let key: unknown;
     if (isMap(node)) {
-      const pair = node.items.find((item) => keyText(item.key) === String(part));
+      const pair = pairsByKey(node).get(String(part));
       next = pair?.value;
       key = pair?.key;
     } else if (isSeq(node) && typeof part === 'number') next = node.items[part];
@@ -127,6 +115,7 @@ function offsetOf(document: Document.Parsed, path: Path, atKey: boolean): number
   return offset;
 }
 
-function keyText(key: unknown): string {
-  return isScalar(key) ? String(key.value) : String(key);
-}
+const pairsByKey = once(
+  ({ items }: YAMLMap): ReadonlyMap<string, Pair> =>
+    new Map(items.map((pair) => [String(isScalar(pair.key) ? pair.key.value : pair.key), pair])),
+);

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Document, isMap, isNode, isSeq, type Node, parseDocument, stringify, type YAMLSeq } from 'yaml';
+import { type Document, isMap, isNode, isSeq, type Node, stringify, type YAMLSeq } from 'yaml';
 import { SlipwayError } from '../base/errors.ts';
-import { ALIASES, readDocument } from './document.ts';
+import { readDocument } from './document.ts';
 import { valueAt } from './issues.ts';
+import { parseYaml, yamlValue } from './limited-yaml.ts';
 import { flowText } from './render.ts';
 import { DEFAULT_KUBERNETES_VERSION, type ClusterFileInput } from './schema.ts';
 import { didYouMean } from './suggest.ts';
@@ -96,18 +97,16 @@ export function keepVersion(text: string, meant: string): string {
 }
 
 function open(text: string): { document: Document.Parsed; list: YAMLSeq; value: unknown } {
-  const document = parseDocument(text, { merge: true, version: '1.2', logLevel: 'error' });
-  if (document.errors.length > 0) throw notEditable(document.errors[0]);
-  let list: unknown;
-  let value: unknown;
   try {
-    list = document.getIn(['spec', 'hosts'], true);
-    value = document.toJS(ALIASES);
+    const value = yamlValue(text);
+    // Parsed again, because an edit must keep the aliases.
+    const document = parseYaml(text);
+    const list = document.getIn(['spec', 'hosts'], true);
+    if (isSeq(list)) return { document, list, value };
   } catch (error) {
     throw notEditable(error);
   }
-  if (!isSeq(list)) throw notEditable();
-  return { document, list, value };
+  throw notEditable();
 }
 
 function hostsOf(value: unknown): unknown[] {
@@ -124,10 +123,8 @@ function isAsMeant(edited: string, before: unknown, hosts: readonly unknown[]): 
 }
 
 function plain(text: string): unknown {
-  const document = parseDocument(text, { merge: true, version: '1.2', logLevel: 'error' });
-  if (document.errors.length > 0) return undefined;
   try {
-    return document.toJS(ALIASES);
+    return yamlValue(text);
   } catch {
     // An alias whose anchor went with the host.
     return undefined;

@@ -1,5 +1,7 @@
-import { readFile } from 'node:fs/promises';
 import { codeOf, messageOf, SlipwayError } from '../base/errors.ts';
+import { readLimited } from '../base/read-limited.ts';
+import { size } from '../base/words.ts';
+import { MAX_FILE_BYTES } from './input-limits.ts';
 import { type LoadedCluster, parseCluster } from './parse.ts';
 
 /** Reads a cluster file. Throws SlipwayError CLUSTER_FILE_MISSING or CLUSTER_FILE_UNREADABLE, or SlipwayErrors CLUSTER_FILE_INVALID (all usage). */
@@ -9,9 +11,9 @@ export async function loadCluster(path: string): Promise<LoadedCluster> {
 
 /** The text of a cluster file. Throws like loadCluster, but for its contents. */
 export async function readClusterFile(path: string): Promise<string> {
-  let bytes: Buffer;
+  let bytes: Buffer | undefined;
   try {
-    bytes = await readFile(path);
+    bytes = readLimited(path, MAX_FILE_BYTES);
   } catch (error) {
     const code = codeOf(error);
     if (code === 'ENOENT' || code === 'ENOTDIR') {
@@ -29,6 +31,14 @@ export async function readClusterFile(path: string): Promise<string> {
       where: { file: path },
       hint: 'Name a file that you can read: -f FILE.',
       cause: error,
+    });
+  }
+  if (bytes === undefined) {
+    throw new SlipwayError(`${path} is larger than ${size(MAX_FILE_BYTES)}, which is the limit for a cluster file`, {
+      code: 'CLUSTER_FILE_UNREADABLE',
+      category: 'usage',
+      where: { file: path },
+      hint: 'Check that this is the right file. Settings that many hosts share take less space in spec.ssh or behind a YAML anchor.',
     });
   }
   // Its byte order mark, either way round.

@@ -1,9 +1,11 @@
-import { readFileSync } from 'node:fs';
 import { API_VERSION } from '../base/api-version.ts';
 import { messageOf } from '../base/errors.ts';
+import { readLimited } from '../base/read-limited.ts';
+import { size } from '../base/words.ts';
 import { migrateClusterFile } from '../formats/migrations.ts';
 import type { Cluster } from './cluster.ts';
 import { readDocument } from './document.ts';
+import { MAX_COREFILE_BYTES } from './input-limits.ts';
 import { show, toProblems, valueAt, withoutEchoes } from './issues.ts';
 import { resolvePath } from './paths.ts';
 import { type Locate, type Problem, problemsError, toWarning, type Warning } from './problem.ts';
@@ -12,6 +14,7 @@ import { checkRules } from './rules/rules.ts';
 import { inFile, salvage } from './salvage.ts';
 import { clusterFileSchema, KIND } from './schema.ts';
 import { allowedAt, examplesAt, keysAt } from './shape.ts';
+import { refuseWrongKind } from './wrong-kind.ts';
 
 export interface LoadedCluster {
   cluster: Cluster;
@@ -25,14 +28,15 @@ export interface LoadedCluster {
  * (CLUSTER_FILE_INVALID, usage) with every problem and its position.
  */
 export function parseCluster(text: string, path: string): LoadedCluster {
+  refuseWrongKind(text, path);
   const { value: whole, written, locate } = readDocument(text, path);
   const value = withoutOwnKeys(whole);
   const foreign = foreignFile(value);
   if (foreign.length > 0) throw problemsError(foreign, path, locate);
   migrateClusterFile(value);
   const unread = readCorefile(value, path);
-  // A schema that is used once is not worth compiling.
-  const parsed = clusterFileSchema.safeParse(value, { jitless: true });
+  const parsed = checkSchema(value);
+  if (parsed === undefined) throw problemsError(sampleOfProblems(value, written), path, locate);
   if (!parsed.success) {
     const problems = toProblems(parsed.error.issues, value, { keysAt, examplesAt, allowedAt, written });
     throw problemsError([...unread, ...withoutEchoes(problems, value), ...problemsOfRest(value, problems, path)], path, locate);
@@ -42,6 +46,27 @@ export function parseCluster(text: string, path: string): LoadedCluster {
   const errors = [...unread, ...problems.filter((problem) => problem.warning === undefined)];
   if (errors.length > 0) throw problemsError(errors, path, locate);
   return { cluster, warnings: problems.map((problem) => toWarning(problem, locate)), locate };
+}
+
+/** Undefined if there are so many problems (over 100,000) that zod, which passes them as arguments, overflows the stack. */
+function checkSchema(value: unknown): ReturnType<typeof clusterFileSchema.safeParse> | undefined {
+  try {
+    // A schema that is used once is not worth compiling.
+    return clusterFileSchema.safeParse(value, { jitless: true });
+  } catch (error) {
+    if (messageOf(error).includes('call stack')) return undefined;
+    throw error;
+  }
+}
+
+/** The problems in the first entries of every list. */
+function sampleOfProblems(value: unknown, written: unknown): Problem[] {
+  const sample: unknown = JSON.parse(JSON.stringify(value, (_, inner: unknown) => (Array.isArray(inner) ? inner.slice(0, 5) : inner)));
+  const problems = toProblems(checkSchema(sample)?.error?.issues ?? [], sample, { keysAt, examplesAt, allowedAt, written });
+  return [
+    { path: [], message: 'the file has too many problems to list, so only the first entries of each list were checked' },
+    ...problems,
+  ];
 }
 
 /** Without the keys of the file that begin with x-: they are the writer's own, and a place for what is named by anchors. */
@@ -57,11 +82,14 @@ function readCorefile(value: unknown, path: string): Problem[] {
   const name = valueAt(value, COREFILE);
   if (typeof name !== 'string') return [];
   const coredns = valueAt(value, COREFILE.slice(0, 3)) as Record<string, unknown>;
+  delete coredns['corefile'];
   try {
-    coredns['corefile'] = readFileSync(resolvePath(name, path), 'utf8');
+    const bytes = readLimited(resolvePath(name, path), MAX_COREFILE_BYTES);
+    if (bytes === undefined)
+      return [{ path: COREFILE, message: `the Corefile is larger than ${size(MAX_COREFILE_BYTES)}, the limit of a ConfigMap` }];
+    coredns['corefile'] = bytes.toString('utf8');
     return [];
   } catch (error) {
-    delete coredns['corefile'];
     const message = `the Corefile cannot be read: ${messageOf(error)}`;
     return [{ path: COREFILE, message, hint: 'The path is relative to the directory of this file.' }];
   }

@@ -1,4 +1,5 @@
 import { SlipwayError, SlipwayErrors, type Where } from '../base/errors.ts';
+import { MAX_PROBLEMS_SHOWN } from './input-limits.ts';
 
 export type Path = readonly (string | number)[];
 
@@ -40,13 +41,15 @@ export type Locate = (path: Path, atKey: boolean) => Where;
 /** The problems as one error, in the order of the file. */
 export function problemsError(problems: readonly Problem[], file: string, locate: Locate): SlipwayErrors {
   const errors = problems
-    .map((problem) => {
-      const where = locate(problem.path, problem.atKey ?? false);
-      const message = messageOf(problem, locate);
-      return new SlipwayError(message, { code: 'CLUSTER_FILE_INVALID', category: 'usage', where, hint: problem.hint });
-    })
-    .sort((a, b) => (a.where.line ?? 0) - (b.where.line ?? 0) || (a.where.column ?? 0) - (b.where.column ?? 0));
-  const count = errors.length === 1 ? 'one problem' : `${errors.length} problems`;
+    .map((problem) => ({ problem, where: locate(problem.path, problem.atKey ?? false) }))
+    .sort((a, b) => (a.where.line ?? 0) - (b.where.line ?? 0) || (a.where.column ?? 0) - (b.where.column ?? 0))
+    .slice(0, MAX_PROBLEMS_SHOWN)
+    .map(
+      ({ problem, where }) =>
+        new SlipwayError(messageOf(problem, locate), { code: 'CLUSTER_FILE_INVALID', category: 'usage', where, hint: problem.hint }),
+    );
+  const shown = errors.length < problems.length ? `; the first ${errors.length} are shown` : '';
+  const count = problems.length === 1 ? 'one problem' : `${problems.length} problems${shown}`;
   return new SlipwayErrors(`${file} has ${count}`, { code: 'CLUSTER_FILE_INVALID', category: 'usage', where: { file } }, errors);
 }
 

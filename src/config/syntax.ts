@@ -105,7 +105,8 @@ export const withoutComments = (text: string): string => text.replaceAll(/#.*$/g
 
 /** What would keep CoreDNS from serving the cluster with this Corefile; the rest is for CoreDNS to judge. */
 export function corefileComplaint(text: string): { complaint: string; suggestion?: string } | undefined {
-  const lines = withoutComments(text);
+  // Long runs of white space would make the patterns below quadratic.
+  const lines = withoutComments(text).replaceAll(/\s+/g, (space) => (space.includes('\n') ? '\n' : ' '));
   if (!lines.includes('{')) return { complaint: 'has no server block', suggestion: 'the whole text, or { file: PATH }' };
   if (lines.split('{').length !== lines.split('}').length) return { complaint: 'has a brace without its other half' };
   if (!/:1053\b[^\n]*\{/.test(lines))

@@ -56,9 +56,12 @@ const sharedAddressNeedsName: Rule = {
   needs: ['ssh'],
   check: ({ hosts }) => {
     const byAddress = groupBy(hosts, ({ address }) => address);
+    const shared = new Set(
+      [...byAddress].flatMap(([address, group]) => (group.every((host) => sameSsh(host, group[0]!)) ? [] : [address])),
+    );
     return hosts.flatMap((host, i) =>
       // Of one with the same login, uniqueAddresses has said enough.
-      host.named || byAddress.get(host.address)!.every((other) => sameSsh(host, other))
+      host.named || !shared.has(host.address)
         ? []
         : [
             {

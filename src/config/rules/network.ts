@@ -1,4 +1,5 @@
-import { contains, isIPv4, nthAddress, overlaps, parseNetwork } from '../addresses.ts';
+import { andMore } from '../../base/words.ts';
+import { contains, isIPv4, networkOf, nthAddress, overlaps, parseNetwork } from '../addresses.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Problem } from '../problem.ts';
 import { clusterAddress } from './hosts.ts';
@@ -77,13 +78,15 @@ const hostsInNodeCidrs: Rule = {
   check: (cluster) => {
     const { nodeCidrs } = cluster.network;
     if (nodeCidrs.length === 0) return [];
+    const networks = new Set(nodeCidrs);
+    const prefixes = [...new Set(nodeCidrs.map((cidr) => parseNetwork(cidr)!.prefix))];
     return cluster.hosts.flatMap((host, i) => {
       const address = clusterAddress(host);
-      if (address === undefined || nodeCidrs.some((cidr) => contains(cidr, address))) return [];
+      if (address === undefined || prefixes.some((prefix) => networks.has(networkOf(`${address}/${prefix}`)))) return [];
       return [
         {
           path: ['spec', 'hosts', i, host.privateAddress === undefined ? 'address' : 'privateAddress'],
-          message: `${address} is in none of nodeCidrs (${nodeCidrs.join(', ')}), so firewalls would not let it in`,
+          message: `${address} is in none of nodeCidrs (${andMore(nodeCidrs, 10)}), so firewalls would not let it in`,
           hint:
             host.privateAddress === undefined
               ? 'Add its network to nodeCidrs, or a privateAddress that lies in them.'

@@ -23,8 +23,9 @@ const ownLabels: Rule = {
 const ownTaints: Rule = {
   needs: [],
   check: (cluster) =>
-    cluster.hosts.flatMap((host, i) =>
-      host.taints.flatMap((taint, t): Problem[] => {
+    cluster.hosts.flatMap((host, i) => {
+      const seen = new Set<string>();
+      return host.taints.flatMap((taint, t): Problem[] => {
         const path = ['spec', 'hosts', i, 'taints', t];
         if (taint.key.startsWith('node.kubernetes.io/')) {
           return [
@@ -35,7 +36,7 @@ const ownTaints: Rule = {
             },
           ];
         }
-        if (host.taints.findIndex((other) => other.key === taint.key && other.effect === taint.effect) < t) {
+        if (seen.has(`${taint.key}:${taint.effect}`)) {
           return [
             {
               path,
@@ -44,6 +45,7 @@ const ownTaints: Rule = {
             },
           ];
         }
+        seen.add(`${taint.key}:${taint.effect}`);
         if (
           taint.key === 'node-role.kubernetes.io/control-plane' &&
           host.roles.includes('control-plane') &&
@@ -54,8 +56,8 @@ const ownTaints: Rule = {
           ];
         }
         return [];
-      }),
-    ),
+      });
+    }),
 };
 
 const etcdOnlyIsNoNode: Rule = {

@@ -83,6 +83,8 @@ function outcome(text: string): 'read' | 'refused' {
     if (!isSlipwayError(error) || error.code !== 'CLUSTER_FILE_INVALID' || !('errors' in error)) throw error;
     const lines = text.split('\n').length;
     for (const inner of error.errors as { where: { line: number; column: number }; message: string }[]) {
+      // An error about the kind of the whole file has no line.
+      if (inner.message.endsWith(', not a cluster file')) continue;
       if (!(inner.where.line >= 1 && inner.where.line <= lines && inner.where.column >= 1))
         throw new Error(`no such place: ${JSON.stringify(inner)}`);
       if (/undefined|\[object/.test(inner.message.replaceAll(/"[^"]*"/g, ''))) throw new Error(`bad words: ${inner.message}`);

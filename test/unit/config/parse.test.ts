@@ -140,7 +140,9 @@ describe('a valid file', () => {
 
   test('cannot grow without bounds by aliases of aliases', () => {
     const levels = Array.from({ length: 9 }, (_, i) => `x-${i + 1}: &a${i + 1} [${`*a${i}, `.repeat(9)}]\n`).join('');
-    expect(problemsOf(`x-0: &a0 [a]\n${levels}${fileOf([CONTROL])}`)).toEqual([expect.stringContaining('Excessive alias count')]);
+    expect(problemsOf(`x-0: &a0 [a]\n${levels}${fileOf([CONTROL])}`)).toEqual([
+      expect.stringContaining('aliases expand the file to more than 16 MiB'),
+    ]);
   });
 
   test('has its flags as they are written, also by way of anchors', () => {
@@ -231,8 +233,8 @@ describe('what is not a cluster file is refused in one sentence', () => {
     ['a list', '- a', '1:1 the file holds a list, not a mapping with the key spec | slipway init writes one for you.'],
     [
       'a file of another program',
-      'apiVersion: kubeadm.k8s.io/v1beta4\nkind: ClusterConfiguration\nx: y',
-      '1:13 apiVersion: "kubeadm.k8s.io/v1beta4" is not a cluster file of Slipway, which reads slipway.dev/v1 | slipway init writes a new one.',
+      'apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\nx: y',
+      '1:13 apiVersion: "kind.x-k8s.io/v1alpha4" is not a cluster file of Slipway, which reads slipway.dev/v1 | slipway init writes a new one.',
     ],
     [
       'a newer file',
@@ -252,11 +254,7 @@ describe('what is not a cluster file is refused in one sentence', () => {
     ],
     ['a tab for indentation', 'spec:\n\thosts: []', '2:1 a tab is used for indentation, which YAML does not allow | Indent with spaces.'],
     ['a key given twice', 'spec: {}\nspec: {}', '2:1 this key stands twice in the same mapping | Keep one of them.'],
-    [
-      'an alias without its anchor',
-      'spec: *a',
-      '1:7 cannot be read as YAML: Unresolved alias (the anchor must be set before the alias): a',
-    ],
+    ['an alias without its anchor', 'spec: *a', '1:7 not valid YAML: the alias *a has no anchor &a before it'],
   ])('%s', (_, text, problem) => {
     expect(problemsOf(text)).toEqual([problem]);
   });
