@@ -22,7 +22,7 @@ for (const kubernetesVersion of kubernetesVersions)
 const lines = [];
 for (const [key, artefact] of [...wanted].sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true }))) {
   const known = digests[key];
-  const published = await publishedDigest(artefact, { locate }).catch((error) => {
+  const published = await publishedDigest(artefact, { locate, known }).catch((error) => {
     console.error(`${key}: ${error.message}`);
     process.exitCode = 1;
   });

@@ -9,13 +9,16 @@ import { manifestOf } from './registry.ts';
 export interface PublishedOptions extends RequestOptions {
   /** Rewrites the URLs of the sites, e.g. to a mirror. */
   locate: (url: string) => string;
+  /** The digest to compare with. If it is that of an image's index, the index's is returned. */
+  known?: string | undefined;
 }
 
 /** The sha256 that an artefact's own site has for it: of the download, or of the image's manifest. Throws as `download`. */
 export async function publishedDigest(artefact: Artefact, options: PublishedOptions): Promise<string> {
   const place = publishedAt(artefact);
   if (place.kind === 'download') return checksumOf(place, options);
-  return (await manifestOf({ ...options, reference: place.reference, arch: artefact.arch })).sha256;
+  const { sha256, indexSha256 } = await manifestOf({ ...options, reference: place.reference, arch: artefact.arch });
+  return indexSha256 !== undefined && indexSha256 === options.known ? indexSha256 : sha256;
 }
 
 async function checksumOf({ url, checksum }: Download, options: PublishedOptions): Promise<string> {

@@ -18,7 +18,7 @@ export interface ImageRequest extends RequestOptions {
 }
 
 export interface PullRequest extends ImageRequest {
-  /** Of the manifest for `arch`; missing: the registry's word counts. */
+  /** Of the manifest for `arch`, or of the index that lists it; missing: the registry's word counts. */
   expected?: Pick<DownloadRequest, 'sha256' | 'saidBy'> | undefined;
   /** Empty; receives the blobs. */
   directory: string;
@@ -46,8 +46,9 @@ const MANIFEST = ['application/vnd.oci.image.manifest.v1+json', 'application/vnd
  * digest; the manifest itself against what is expected, else it is as good as the connection, and pinned by the lock. Throws as `download`.
  */
 export async function pull(request: PullRequest): Promise<Bytes> {
-  const { text, sha256, value, headers } = await manifestOf(request);
-  if (request.expected && request.expected.sha256 !== sha256) throw otherBytes(request.reference, { ...request.expected, got: sha256 });
+  const { text, sha256, indexSha256, value, headers } = await manifestOf(request);
+  if (request.expected && ![sha256, indexSha256].includes(request.expected.sha256))
+    throw otherBytes(request.reference, { ...request.expected, got: sha256 });
   const parsed = manifestSchema.safeParse(value);
   if (!parsed.success) throw invalid(request.reference, `its manifest is not one: ${parsed.error.issues[0]!.message}`);
   const { config, layers, mediaType = MANIFEST[0]! } = parsed.data;
@@ -76,6 +77,8 @@ export async function pull(request: PullRequest): Promise<Bytes> {
 interface Manifest {
   text: string;
   sha256: string;
+  /** Of the multi-platform index that names this manifest by its digest, if there is one. */
+  indexSha256?: string;
   value: unknown;
   /** With the token that the registry gave, if it wanted one. */
   headers: Readonly<Record<string, string>>;
@@ -89,7 +92,7 @@ export async function manifestOf(request: ImageRequest): Promise<Manifest> {
   if (!index) return top;
   const digest = index.manifests.find(({ platform }) => platform?.os === 'linux' && platform.architecture === request.arch)?.digest;
   if (!digest) throw invalid(request.reference, `it has no image for linux/${request.arch}`);
-  return manifest(digest);
+  return { ...(await manifest(digest)), indexSha256: top.sha256 };
 
   async function manifest(name: string): Promise<Manifest> {
     const url = request.locate(`${baseOf(request.reference)}/manifests/${name}`);

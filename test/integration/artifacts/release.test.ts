@@ -465,6 +465,14 @@ describe('an image of a registry', () => {
     await storeOf({ digests: { [key]: sha256Of(manifest) } }).resolve([coredns]);
   });
 
+  test('may be pinned by the digest of its index', async () => {
+    const store = storeOf({ digests: { [digestKey(coredns)]: sha256Of(index) } });
+    server.files.set(`${base}/manifests/v1.15.0`, Buffer.concat([index, Buffer.from('\n')]));
+    await expect(store.resolve([coredns])).rejects.toMatchObject({ code: 'ARTIFACT_CHECKSUM_MISMATCH' });
+    server.files.set(`${base}/manifests/v1.15.0`, index);
+    await expect(store.resolve([coredns])).resolves.toMatchObject([{ name: 'image-coredns' }]);
+  });
+
   test('is refused when the registry has none for the architecture', async () => {
     const arch = 'arm64' as const;
     server.files.set(`${base}/manifests/v1.15.0`, json({ schemaVersion: 2, manifests: [JSON.parse(index.toString()).manifests[1]] }));

@@ -46,14 +46,8 @@ test('the digest of everything in the catalogue is known, but of what is named h
   const all = kubernetesVersions.flatMap((kubernetesVersion) =>
     (['amd64', 'arm64'] as const).flatMap((arch) => artefactsFor({ kubernetesVersion, arch }).map(digestKey)),
   );
-  const kubernetes = ['kube-apiserver', 'kube-controller-manager', 'kube-proxy', 'kube-scheduler', 'kubectl', 'kubelet'];
-  const without = [
-    ...['containerd 2.4.3', 'etcd 3.6.18', 'etcd 3.7.5', 'flanneld 0.28.11', 'runc 1.5.4'],
-    ...['1.35.12', '1.36.8', '1.37.3'].flatMap((version) => kubernetes.map((name) => `${name} ${version}`)),
-  ];
-  expect(new Set(all.filter((key) => !(key in digests)))).toEqual(
-    new Set([...without.flatMap((what) => [`${what} amd64`, `${what} arm64`]), 'image-coredns 1.15.0 arm64']),
-  );
+  const without = ['containerd 2.4.3', 'flanneld 0.28.11'];
+  expect(new Set(all.filter((key) => !(key in digests)))).toEqual(new Set(without.flatMap((what) => [`${what} amd64`, `${what} arm64`])));
   expect(Object.keys(digests).filter((key) => !all.includes(key))).toEqual([]);
   expect(Object.values(digests).filter((digest) => !/^[0-9a-f]{64}$/.test(digest))).toEqual([]);
 });
