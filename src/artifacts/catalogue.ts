@@ -1,5 +1,8 @@
+import semver from 'semver';
 import { SlipwayError, bug, type Where } from '../base/errors.ts';
-import { ARTEFACT_NAMES, type ArtefactName } from '../config/artefact-names.ts';
+import { ARTEFACT_NAMES, type ArtefactName, type VersionedArtifact, type VersionOverrides } from '../config/artefact-names.ts';
+import type { Cluster } from '../config/cluster.ts';
+import type { Locate } from '../config/problem.ts';
 import type { Architecture, Artefact } from './types.ts';
 
 /** What goes with a Kubernetes version; every version without a leading `v`. */
@@ -38,16 +41,32 @@ const common: Others = {
   age: '1.3.2',
 };
 
-/** One row a version, in ascending order: what differs from `common`. */
-const table: Readonly<Record<string, Partial<Others>>> = {
-  '1.34.4': {},
-  '1.35.4': {},
-  '1.35.12': {},
-  '1.36.1': {},
-  '1.36.3': {},
-  '1.36.8': {},
-  '1.37.2': { etcd: '3.7.5' },
-  '1.37.3': { etcd: '3.7.5' },
+/** The supported minors of Kubernetes, each with what differs from `common`. Every patch of them can be installed. */
+const minors: ReadonlyMap<string, Partial<Others>> = new Map([
+  ['1.34', {}],
+  ['1.35', {}],
+  ['1.36', {}],
+  ['1.37', { etcd: '3.7.5' }],
+]);
+
+/** The patches that Slipway proposes and has digests for, in ascending order. */
+export const kubernetesVersions: readonly string[] = ['1.34.4', '1.35.4', '1.35.12', '1.36.1', '1.36.3', '1.36.8', '1.37.2', '1.37.3'];
+
+/**
+ * What `spec.artifacts.versions` may choose, as semver ranges. Slipway's units and configuration files are written for these versions.
+ * Without a range, it is any patch of the default's minor.
+ */
+const overridable: Readonly<Record<VersionedArtifact, { field: keyof Others; range?: string }>> = {
+  // Only an upgrade of Kubernetes changes the minor of etcd: it cannot be undone.
+  etcd: { field: 'etcd' },
+  containerd: { field: 'containerd', range: '2.3.x || 2.4.x' },
+  runc: { field: 'runc', range: '1.4.x || 1.5.x' },
+  'cni-plugins': { field: 'cniPlugins' },
+  flanneld: { field: 'flannel' },
+  age: { field: 'age' },
+  crictl: { field: 'crictl' },
+  'image-coredns': { field: 'coredns' },
+  'image-metrics-server': { field: 'metricsServer' },
 };
 
 /** The day on which upstream ends its support of a minor, as https://kubernetes.io/releases/ has it. Of the newest it may not be known yet. */
@@ -64,8 +83,9 @@ export const minorOf = (version: string): string => version.split('.').slice(0, 
 /** ISO 8601, without a time; undefined: not known. */
 export const supportEnds = (kubernetesVersion: string): string | undefined => endOfSupport[minorOf(kubernetesVersion)];
 
-/** In ascending order. */
-export const kubernetesVersions: readonly string[] = Object.keys(table);
+/** Whether this is a release, not a pre-release, of a supported minor. */
+export const isSupportedKubernetes = (version: string): boolean =>
+  /^1\.\d+\.(?:0|[1-9]\d{0,5})$/.test(version) && minors.has(minorOf(version));
 
 /** The newest of each minor, among versions in ascending order. Earlier patches have known faults, and are there for clusters that run them. */
 export const newestPatches = (known: readonly string[] = kubernetesVersions): string[] => [
@@ -91,19 +111,59 @@ const binaries = {
 
 export type ImageArtefactName = Extract<ArtefactName, `image-${string}`>;
 
-/** Throws ARTIFACT_VERSION_UNKNOWN (usage) for a Kubernetes version that the catalogue does not know; `where` is where it was read. */
+/** The default versions. Throws ARTIFACT_VERSION_UNKNOWN (usage) for an unsupported Kubernetes version; `where` is where it was read. */
 export function componentVersions(kubernetesVersion: string, where: Where = {}): ComponentVersions {
   return { kubernetes: kubernetesVersion, kubelet: kubernetesVersion, ...common, ...rowOf(kubernetesVersion, where) };
+}
+
+/** The part of a cluster that decides its versions. */
+export type VersionChoice = Pick<Cluster, 'kubernetes'> & { artifacts: Pick<Cluster['artifacts'], 'versions'> };
+
+/** The defaults with `spec.artifacts.versions` applied. Throws ARTIFACT_VERSION_UNKNOWN (usage), also for an override outside of its range. */
+export function clusterVersions({ kubernetes: { version: kubernetes }, artifacts }: VersionChoice, locate?: Locate): ComponentVersions {
+  const versions = componentVersions(kubernetes, locate?.(['spec', 'kubernetes', 'version'], false));
+  for (const [name, version] of entriesOf(artifacts.versions)) {
+    const [range, { field }] = [supportedRange(name, kubernetes), overridable[name]];
+    if (!semver.satisfies(version, range))
+      throw new SlipwayError(`${name} ${version} is not supported with Kubernetes ${kubernetes}`, {
+        code: 'ARTIFACT_VERSION_UNKNOWN',
+        category: 'usage',
+        where: locate?.(['spec', 'artifacts', 'versions', name], false) ?? {},
+        hint: `Use ${range.replaceAll('||', 'or')}, or remove spec.artifacts.versions.${name} to get the default, ${versions[field]}.`,
+      });
+    versions[field] = version;
+  }
+  return versions;
+}
+
+/** The same cluster at another supported version of Kubernetes, such as the one that still runs, without the overrides that do not fit that version. */
+export function atKubernetes<T extends VersionChoice>(cluster: T, version: string): T {
+  const fitting = entriesOf(cluster.artifacts.versions).filter(([name, wanted]) => semver.satisfies(wanted, supportedRange(name, version)));
+  return {
+    ...cluster,
+    kubernetes: { ...cluster.kubernetes, version },
+    artifacts: { ...cluster.artifacts, versions: Object.fromEntries(fitting) },
+  };
+}
+
+const entriesOf = (overrides: VersionOverrides = {}): [VersionedArtifact, string][] =>
+  Object.entries(overrides) as [VersionedArtifact, string][];
+
+/** The versions of an artifact that a cluster may choose, as a semver range. */
+export function supportedRange(name: VersionedArtifact, kubernetesVersion: string): string {
+  const { field, range } = overridable[name];
+  return range ?? `${minorOf(componentVersions(kubernetesVersion)[field])}.x`;
 }
 
 export interface CatalogueRequest {
   kubernetesVersion: string;
   arch: Architecture;
+  overrides?: VersionOverrides | undefined;
 }
 
 /** Everything that a cluster of this version may be made of, sorted by name. Throws ARTIFACT_VERSION_UNKNOWN (usage). */
-export function artefactsFor({ kubernetesVersion, arch }: CatalogueRequest): Artefact[] {
-  const versions = componentVersions(kubernetesVersion);
+export function artefactsFor({ kubernetesVersion, arch, overrides }: CatalogueRequest): Artefact[] {
+  const versions = clusterVersions({ kubernetes: { version: kubernetesVersion }, artifacts: { versions: overrides } });
   return ARTEFACT_NAMES.toSorted().map((name) => ({ name, version: versionOf(name, versions), arch, files: filesOf(name) }));
 }
 
@@ -164,12 +224,11 @@ export function versionOf(name: string, versions: ComponentVersions): string {
 }
 
 function rowOf(kubernetesVersion: string, where: Where): Partial<Others> {
-  const row = table[kubernetesVersion];
-  if (row) return row;
-  throw new SlipwayError(`Kubernetes ${kubernetesVersion} is not in the catalogue of this Slipway`, {
+  if (isSupportedKubernetes(kubernetesVersion)) return minors.get(minorOf(kubernetesVersion))!;
+  throw new SlipwayError(`Kubernetes ${kubernetesVersion} is not supported by this version of Slipway`, {
     code: 'ARTIFACT_VERSION_UNKNOWN',
     category: 'usage',
     where,
-    hint: `Use one of ${kubernetesVersions.join(', ')}.`,
+    hint: `Use any patch release of a supported minor, such as ${newestPatches().join(', ')}.`,
   });
 }

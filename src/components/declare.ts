@@ -67,7 +67,7 @@ export const nodeImages = once((cluster: Cluster): readonly ArtefactName[] => {
 /** Everything that a cluster is made of, for hosts of one architecture. */
 export function artefactsOf(cluster: Cluster, arch: Architecture): Artefact[] {
   const optional: readonly string[] = [...nodeImages(cluster), ...(cluster.backup ? ['age'] : [])];
-  return artefactsFor({ kubernetesVersion: cluster.kubernetes.version, arch }).filter(
+  return artefactsFor({ kubernetesVersion: cluster.kubernetes.version, arch, overrides: cluster.artifacts.versions }).filter(
     ({ name }) => !(name.startsWith('image-') || name === 'age') || optional.includes(name),
   );
 }

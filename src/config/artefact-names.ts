@@ -19,3 +19,20 @@ export const ARTEFACT_NAMES = [
 ] as const;
 
 export type ArtefactName = (typeof ARTEFACT_NAMES)[number];
+
+/** The artifacts whose version `spec.artifacts.versions` may set. The Kubernetes binaries follow `spec.kubernetes.version`. */
+export const VERSIONED_ARTIFACTS = [
+  'etcd',
+  'containerd',
+  'runc',
+  'cni-plugins',
+  'flanneld',
+  'age',
+  'crictl',
+  'image-coredns',
+  'image-metrics-server',
+] as const satisfies readonly ArtefactName[];
+
+export type VersionedArtifact = (typeof VERSIONED_ARTIFACTS)[number];
+
+export type VersionOverrides = Readonly<Partial<Record<VersionedArtifact, string>>>;

@@ -56,6 +56,14 @@ export const version = text(
   { pattern: '^v?1\\.[0-9]+\\.[0-9]+(-(alpha|beta|rc)\\.[0-9]+)?$', examples: ['1.37.3'] },
 ).overwrite((v) => v.replace(/^v/, ''));
 
+export const componentVersion = text(
+  (v) =>
+    /^v?(?:(?:0|[1-9]\d{0,5})\.){2}(?:0|[1-9]\d{0,5})$/.test(v)
+      ? undefined
+      : { complaint: 'is not a full version', suggestion: 'three numbers, such as 2.4.4' },
+  { pattern: '^v?[0-9]+\\.[0-9]+\\.[0-9]+$', examples: ['2.4.4'] },
+).overwrite((v) => v.replace(/^v/, ''));
+
 export const userName = text((v) => {
   if (v === '') return { complaint: 'is empty' };
   // A leading dash would become an option of ssh.

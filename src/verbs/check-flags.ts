@@ -66,10 +66,12 @@ const GATES = 'feature-gates';
 const judgeOfGates = (component: string): string => (['kubelet', 'kube-proxy'].includes(component) ? 'kube-apiserver' : component);
 
 /** The binary of a component for this machine: it prints the same flags as the one for another processor. */
-function binaryOf(component: string, { kubernetes }: Pick<Cluster, 'kubernetes'>): Artefact | undefined {
+function binaryOf(component: string, { kubernetes, artifacts }: Pick<Cluster, 'kubernetes' | 'artifacts'>): Artefact | undefined {
   const arch = ownArchitecture();
   if (arch === undefined) return undefined;
-  return artefactsFor({ kubernetesVersion: kubernetes.version, arch }).find(({ name }) => name === component);
+  return artefactsFor({ kubernetesVersion: kubernetes.version, arch, overrides: artifacts.versions }).find(
+    ({ name }) => name === component,
+  );
 }
 
 /** What a person should know about flags that nobody has checked; `later` says when they will be. */

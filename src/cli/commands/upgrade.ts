@@ -97,14 +97,14 @@ function versionAmong(ways: ReturnType<typeof waysFrom>, where: 'next' | 'back')
   throw new SlipwayError(
     newest === undefined
       ? 'no API server runs on the control planes'
-      : `${newest} is the newest version of Kubernetes that this Slipway knows`,
+      : `this version of Slipway lists no Kubernetes version newer than ${newest}`,
     {
       code: 'NOTHING_TO_UPGRADE',
       category: 'refused',
       hint:
         newest === undefined
           ? 'slipway apply installs a cluster; slipway status shows what is wrong with one'
-          : 'A newer Slipway may know a newer one.',
+          : 'slipway upgrade --to VERSION installs any newer patch; a newer minor needs a newer Slipway',
     },
   );
 }

@@ -1,4 +1,4 @@
-import { componentVersions } from '../../artifacts/catalogue.ts';
+import { clusterVersions } from '../../artifacts/catalogue.ts';
 import { API_VERSION } from '../../base/api-version.ts';
 import { gatherErrors, SlipwayErrors, type Where } from '../../base/errors.ts';
 import { count } from '../../base/words.ts';
@@ -34,8 +34,7 @@ export const validate: Handler = async ({ options: given }, io) => {
 
 /** Throws all that is wrong with the version and the manifests that a file names. */
 async function refuseWhatIsNamed(loaded: Pick<LoadedCluster, 'cluster' | 'locate'>, file: string): Promise<void> {
-  const where = loaded.locate(['spec', 'kubernetes', 'version'], false);
-  const version = async (): Promise<unknown> => componentVersions(loaded.cluster.kubernetes.version, where);
+  const version = async (): Promise<unknown> => clusterVersions(loaded.cluster, loaded.locate);
   const found = await Promise.allSettled([version(), readManifests(loaded)]);
   const errors = found
     .flatMap((result) => (result.status === 'rejected' ? [result.reason as unknown] : []))

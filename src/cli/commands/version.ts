@@ -1,4 +1,4 @@
-import { componentVersions, kubernetesVersions } from '../../artifacts/catalogue.ts';
+import { componentVersions, kubernetesVersions, minorOf, newestPatches } from '../../artifacts/catalogue.ts';
 import { API_VERSION } from '../../base/api-version.ts';
 import { ownVersion } from '../../base/package-root.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../config/schema.ts';
@@ -17,7 +17,7 @@ export const version: Handler = async ({ options }, io) => {
     kubernetes: { default: DEFAULT_KUBERNETES_VERSION, versions: kubernetesVersions.map((each) => ({ ...componentVersions(each) })) },
   } satisfies Document;
   const text = (): string =>
-    `slipway ${data.version}, Node.js ${data.node}\ninstalls Kubernetes ${data.kubernetes.default}; knows ${kubernetesVersions.join(', ')}`;
+    `slipway ${data.version}, Node.js ${data.node}\ninstalls Kubernetes ${data.kubernetes.default}; supports any patch of ${newestPatches().map(minorOf).join(', ')}`;
   io.stdout.write(formatted(options['output'] as 'text', { data, text }));
   return exitCodes.ok;
 };

@@ -1,7 +1,8 @@
 import semver from 'semver';
-import { componentVersions, kubernetesVersions, minorOf, versionOf } from '../../artifacts/catalogue.ts';
+import { atKubernetes, clusterVersions, isSupportedKubernetes, minorOf, versionOf } from '../../artifacts/catalogue.ts';
 import { groupBy } from '../../base/group.ts';
 import { several } from '../../base/words.ts';
+import type { VersionOverrides } from '../../config/artefact-names.ts';
 import type { ClusterStatus } from '../../verbs/status.ts';
 import { COMPANIONS } from '../../view/running.ts';
 import { table } from '../style.ts';
@@ -10,7 +11,7 @@ const DAEMONS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-sche
 
 /** Where a cluster is between two versions, what runs on each host and both ways out of it; else until when its version is supported, what does not go with it, and what comes next. */
 export function versionsText(
-  { hosts, versions: { running, next, back, supportEnds }, time }: Pick<ClusterStatus, 'hosts' | 'versions' | 'time'>,
+  { hosts, versions: { running, next, back, supportEnds, overrides }, time }: Pick<ClusterStatus, 'hosts' | 'versions' | 'time'>,
   columns = Infinity,
 ): string[] {
   const newest = running.at(-1);
@@ -34,20 +35,23 @@ export function versionsText(
     supportEnds === undefined
       ? []
       : [`Kubernetes ${minor} ${supportEnds < time ? 'has had no fixes since' : 'gets fixes until'} ${supportEnds}.`];
-  return [...unusual(hosts, newest), ...support, ...(next === undefined ? [] : [`  next: slipway upgrade --to ${next}`])];
+  return [...unusual(hosts, newest, overrides), ...support, ...(next === undefined ? [] : [`  next: slipway upgrade --to ${next}`])];
 }
 
 /** What runs at another version than the catalogue has for this one of Kubernetes: after a rollback, or with a newer Slipway. */
-function unusual(hosts: ClusterStatus['hosts'], kubernetes: string): string[] {
-  if (!kubernetesVersions.includes(kubernetes)) return [];
+function unusual(hosts: ClusterStatus['hosts'], kubernetes: string, overrides: VersionOverrides | undefined): string[] {
+  if (!isSupportedKubernetes(kubernetes)) return [];
+  const choice = atKubernetes({ kubernetes: { version: kubernetes }, artifacts: { versions: overrides } }, kubernetes);
   return COMPANIONS.flatMap((daemon) => {
-    const usual = versionOf(daemon, componentVersions(kubernetes));
+    const usual = versionOf(daemon, clusterVersions(choice));
+    const why =
+      choice.artifacts.versions?.[daemon] === undefined ? `that goes with Kubernetes ${kubernetes}` : 'in spec.artifacts.versions';
     const others = hosts.filter(({ versions }) => semver.valid(versions[daemon]) !== null && versions[daemon] !== usual);
     return [...groupBy(others, ({ versions }) => versions[daemon]!)].map(([version, some]) => {
       const what = `${daemon} ${version} on ${several(some.map(({ name }) => name))}`;
       return semver.gt(version, usual)
-        ? `${what} is newer than the ${usual} that goes with Kubernetes ${kubernetes}.`
-        : `${what} is older than the ${usual} that goes with Kubernetes ${kubernetes}: slipway apply brings that.`;
+        ? `${what} is newer than the ${usual} ${why}.`
+        : `${what} is older than the ${usual} ${why}: slipway apply brings that.`;
     });
   });
 }

@@ -1,5 +1,5 @@
 import semver from 'semver';
-import { componentVersions, imageReference, kubernetesVersions, versionOf } from '../../artifacts/catalogue.ts';
+import { componentVersions, imageReference, isSupportedKubernetes, versionOf } from '../../artifacts/catalogue.ts';
 import { sh } from '../../base/quote.ts';
 import { CTR } from '../../components/containerd.ts';
 import { ARTEFACT_NAMES } from '../../config/artefact-names.ts';
@@ -46,7 +46,7 @@ export const prune: Phase<Context> = {
 
 function outdatedOn(context: Context, host: Host): { name: string; version: string }[] {
   const before = versionLeft(context);
-  if (before === undefined || !kubernetesVersions.includes(before)) return [];
+  if (before === undefined || !isSupportedKubernetes(before)) return [];
   const row = componentVersions(before);
   const older = Object.keys(stateOf(context, host).artefacts).flatMap((key) => {
     const [name = '', version = ''] = key.split('/');

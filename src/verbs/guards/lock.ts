@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import semver from 'semver';
-import { componentVersions, kubernetesVersions } from '../../artifacts/catalogue.ts';
+import { clusterVersions, kubernetesVersions, supportedRange } from '../../artifacts/catalogue.ts';
 import { readLock } from '../../artifacts/lock-file.ts';
 import type { Artefact, Lock } from '../../artifacts/types.ts';
 import { SlipwayError } from '../../base/errors.ts';
@@ -23,13 +23,12 @@ export async function compareLock(context: Context, { file, store }: Pick<OpenCl
 }
 
 /**
- * That of an upgrade which was stopped or taken back, or the patch that an earlier Slipway installed: hosts keep it, whatever the cluster file says and so
+ * That of an upgrade which was stopped or taken back, or the patch that an earlier Slipway or a removed override installed: hosts keep it, whatever the cluster file says and so
  * `artifacts lock` would write.
  */
 export function isKeptEtcd({ name, version }: Artefact, { cluster }: Pick<Context, 'cluster'>): boolean {
-  const etcdOf = (kubernetes: string): string => componentVersions(kubernetes).etcd;
-  if (name !== 'etcd' || version === etcdOf(cluster.kubernetes.version)) return false;
-  return kubernetesVersions.some((kubernetes) => semver.satisfies(etcdOf(kubernetes), `~${version}`));
+  if (name !== 'etcd' || version === clusterVersions(cluster).etcd) return false;
+  return kubernetesVersions.some((kubernetes) => semver.satisfies(version, supportedRange('etcd', kubernetes)));
 }
 
 /** What is locked must be what is here, and for these versions. */

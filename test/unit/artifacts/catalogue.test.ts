@@ -1,7 +1,19 @@
 import { describe, expect, test } from '@jest/globals';
-import { artefactsFor, componentVersions, filesOf, imageReference, kubernetesVersions } from '../../../src/artifacts/catalogue.ts';
+import semver from 'semver';
+import {
+  artefactsFor,
+  atKubernetes,
+  clusterVersions,
+  componentVersions,
+  filesOf,
+  imageReference,
+  kubernetesVersions,
+  supportedRange,
+  versionOf,
+} from '../../../src/artifacts/catalogue.ts';
 import { recipeOf } from '../../../src/artifacts/go/recipes.ts';
 import { artefactsOf } from '../../../src/components/declare.ts';
+import { VERSIONED_ARTIFACTS } from '../../../src/config/artefact-names.ts';
 import { clusterOf } from '../preflight/hosts.ts';
 
 describe('the catalogue', () => {
@@ -36,8 +48,20 @@ describe('the catalogue', () => {
 
   test('refuses a version it does not know and lists those it does', () => {
     expect(() => componentVersions('1.29.0')).toThrow(
-      expect.objectContaining({ code: 'ARTIFACT_VERSION_UNKNOWN', category: 'usage', hint: expect.stringContaining('1.36.3') }),
+      expect.objectContaining({ code: 'ARTIFACT_VERSION_UNKNOWN', category: 'usage', hint: expect.stringContaining('1.36.8') }),
     );
+  });
+
+  test.each([
+    ['1.37.4', '3.7.5'],
+    ['1.36.0', '3.6.18'],
+    ['1.35.99', '3.6.18'],
+  ])('accepts the unlisted patch %s with the components of its minor', (version, etcd) => {
+    expect(componentVersions(version)).toMatchObject({ kubernetes: version, kubelet: version, etcd });
+  });
+
+  test.each(['1.38.0', '1.37.4-rc.1', '1.37.04', '1.37'])('refuses %s', (version) => {
+    expect(() => componentVersions(version)).toThrow(expect.objectContaining({ code: 'ARTIFACT_VERSION_UNKNOWN' }));
   });
 
   test('names images as upstream does', () => {
@@ -49,5 +73,43 @@ describe('the catalogue', () => {
     expect(filesOf('etcd')).toEqual(['etcd', 'etcdctl', 'etcdutl']);
     expect(filesOf('image-pause')).toEqual(['image-pause.tar']);
     expect(() => filesOf('kubeadm')).toThrow('no artefact is called kubeadm');
+  });
+});
+
+describe('spec.artifacts.versions', () => {
+  const withVersions = (versions: string) => clusterOf(`  artifacts: { versions: { ${versions} } }`);
+
+  test.each(VERSIONED_ARTIFACTS)('sets the version of %s and of nothing else', (name) => {
+    const usual = artefactsFor({ kubernetesVersion: '1.37.3', arch: 'amd64' });
+    const version = semver.inc(usual.find((one) => one.name === name)!.version, 'patch')!;
+    expect(artefactsFor({ kubernetesVersion: '1.37.3', arch: 'amd64', overrides: { [name]: version } })).toEqual(
+      usual.map((one) => (one.name === name ? { ...one, version } : one)),
+    );
+  });
+
+  test.each(kubernetesVersions)('allows every default of %s', (kubernetes) => {
+    const isAllowed = (name: (typeof VERSIONED_ARTIFACTS)[number]) =>
+      semver.satisfies(versionOf(name, componentVersions(kubernetes)), supportedRange(name, kubernetes));
+    expect(VERSIONED_ARTIFACTS.filter((name) => !isAllowed(name))).toEqual([]);
+  });
+
+  test('decides what a cluster fetches and locks', () => {
+    expect(artefactsOf(withVersions('containerd: v2.4.4'), 'amd64')).toContainEqual(
+      expect.objectContaining({ name: 'containerd', version: '2.4.4' }),
+    );
+  });
+
+  test('is refused outside of the supported range, which the error names', () => {
+    expect(() => clusterVersions(withVersions('containerd: 1.7.28'))).toThrow(
+      expect.objectContaining({
+        code: 'ARTIFACT_VERSION_UNKNOWN',
+        hint: 'Use 2.3.x or 2.4.x, or remove spec.artifacts.versions.containerd to get the default, 2.4.3.',
+      }),
+    );
+  });
+
+  test('does not give an etcd of another minor to the Kubernetes version that still runs', () => {
+    const cluster = { kubernetes: { version: '1.37.3' }, artifacts: { versions: { etcd: '3.7.6', runc: '1.5.5' } } };
+    expect(clusterVersions(atKubernetes(cluster, '1.36.8'))).toMatchObject({ etcd: '3.6.18', runc: '1.5.5' });
   });
 });

@@ -21,6 +21,17 @@ describe('status tells of versions', () => {
     expect(told({ ...at('1.36.3'), states })).toContain('etcd 3.7.5 on cp-1 is newer than the 3.6.18 that goes with Kubernetes 1.36.3.\n');
   });
 
+  test('what differs from an override, and nothing about what matches it', () => {
+    const overriding = (etcd: string): string => {
+      const context = at('1.36.3');
+      return told({ ...context, cluster: { ...context.cluster, artifacts: { ...context.cluster.artifacts, versions: { etcd } } } });
+    };
+    expect(overriding('3.6.19')).toContain(
+      'etcd 3.6.18 on cp-1 is older than the 3.6.19 in spec.artifacts.versions: slipway apply brings that.',
+    );
+    expect(overriding('3.6.18')).not.toContain('etcd');
+  });
+
   test('that an upgrade has not written the cluster file yet', () => {
     expect(told({ ...at('1.37.2'), versions: at('1.36.3').versions })).toContain('slipway upgrade --to 1.37.2 finishes it');
   });

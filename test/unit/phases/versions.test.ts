@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
+import { upgrade } from '../../../playbooks/upgrade.ts';
 import type { Host } from '../../../src/config/cluster.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
@@ -19,6 +20,17 @@ function halfway(change: (states: Record<string, HostState>) => Record<string, H
 }
 
 const drift = (context: Context): string[] => driftOf({ context, states: context.states, stamps: {} }).drift.map(({ step }) => step);
+
+test('repair and join keep an unlisted patch that runs, and the overrides of the cluster file', () => {
+  const context = going('1.37.4', '1.37.3', '  artifacts: { versions: { runc: 1.5.5 } }');
+  expect(keepingVersions(context).hostVersions).toMatchObject({ 'w-1': { kubelet: '1.37.4', runc: '1.5.5' } });
+});
+
+test('an upgrade to an unlisted patch installs its binaries', () => {
+  const context = going('1.37.3', '1.37.4');
+  const targets = makePlan(upgrade, context, context.states).steps.flatMap(({ action }) => (action.kind === 'link' ? [action.target] : []));
+  expect(targets).toEqual(expect.arrayContaining(['../kube-apiserver/1.37.4/kube-apiserver', '../kubelet/1.37.4/kubelet']));
+});
 
 describe('a stopped upgrade', () => {
   test('is no drift: every daemon is right as it runs', () => {

@@ -43,8 +43,8 @@ test('what it knows in no version, or for no such processor, is not its business
   ).not.toThrow();
 });
 
-test('nor is the etcd of a later Kubernetes, which data of a stopped upgrade want, or an earlier patch that runs', () => {
+test('nor is the etcd of a later Kubernetes, which data of a stopped upgrade want, or another patch that runs', () => {
   const context = contextOf('  kubernetes: { version: 1.36.3 }');
   const versions = ['3.5.9', '3.6.8', context.versions.etcd, '3.7.4', '3.7.5', '3.7.99', '9.9.9'];
-  expect(versions.filter((version) => isKeptEtcd(artefact('etcd', version), context))).toEqual(['3.6.8', '3.7.4', '3.7.5']);
+  expect(versions.filter((version) => isKeptEtcd(artefact('etcd', version), context))).toEqual(['3.6.8', '3.7.4', '3.7.5', '3.7.99']);
 });
