@@ -56,6 +56,7 @@ export function renderClusterFile(answers: ClusterFileAnswers): string {
       'artifacts: { source: auto }       # auto | release | { mirror: URL } | { bundle: FILE } | go',
     ]),
     ...section('addons', spec.addons, ['addons: { coredns: true, metricsServer: false, manifests: [] }']),
+    ...section('backup', spec.backup, ['backup: { to: [/mnt/backup], recipients: [age1...] }   # daily, encrypted, off the hosts']),
     ...section('components', spec.components, ['components: { kubelet: { args: { v: 2 } } }']),
   ];
   return `${lines.join('\n')}\n`;

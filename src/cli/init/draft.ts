@@ -1,3 +1,4 @@
+import { groupBy } from '../../base/group.ts';
 import type { Cluster } from '../../config/cluster.ts';
 import type { LoadedCluster } from '../../config/parse.ts';
 import { parseCluster } from '../../config/parse.ts';
@@ -5,11 +6,12 @@ import { type ClusterFileAnswers, renderClusterFile } from '../../config/render.
 import { reservedNameComplaint } from '../../config/reserved.ts';
 import { DEFAULT_CLUSTER_DOMAIN } from '../../config/schema.ts';
 import { nodeNameComplaint } from '../../config/syntax.ts';
+import type { Known } from './answers.ts';
+import { backupSection } from './backup-question.ts';
 import { expandHome, portablePath } from './files.ts';
 import { keyOf, type HostEntry } from './hosts-input.ts';
-import { nodePlaces, type Place } from './networks.ts';
-import type { Known } from './questions.ts';
-import { assignRoles, whyCount, whyShared } from './roles.ts';
+import { nodePlaces, type NodePlace } from './networks.ts';
+import { rolesOf, whyCount, whyShared } from './roles.ts';
 
 /** The cluster file that the answers make. */
 export function draftText(known: Known): string {
@@ -22,17 +24,19 @@ export function draftText(known: Known): string {
   };
   const names = settledNames(known);
   const places = nodePlaces(answers.nodeNetwork, hosts, facts);
-  const roles = assignRoles(hosts.map(keyOf), { chosen: new Set(controlPlanes), shared });
+  const roles = rolesOf(answers);
+  const { common, own } = sshSections(known);
   return renderClusterFile({
     name: answers.name,
     kubernetes: { version: answers.kubernetesVersion },
-    ssh: sshFields(known),
-    hosts: hosts.map((host) => {
+    ssh: common,
+    hosts: hosts.map((host, i) => {
       const key = keyOf(host);
-      return fileHost(host, known, { name: names.get(key), place: places.get(key), roles: roles.get(key)! });
+      return fileHost(host, own[i]!, { name: names.get(key), place: places.get(key), roles: roles.get(key)! });
     }),
     ...(Object.keys(network).length > 0 && { network }),
     ...(answers.metricsServer && { addons: { metricsServer: true } }),
+    ...(answers.backup && { backup: backupSection(answers.backup, known) }),
     remarks: [
       whyCount(controlPlanes.length, hosts.length),
       whyShared(shared, { controlPlanes: controlPlanes.length, workers: hosts.length - controlPlanes.length }),
@@ -40,7 +44,32 @@ export function draftText(known: Known): string {
   });
 }
 
-function sshFields(known: Known): NonNullable<ClusterFileAnswers['ssh']> {
+type Ssh = NonNullable<ClusterFileAnswers['ssh']>;
+
+/**
+ * `spec.ssh` and the `ssh` section of each host. The user that a login succeeded with is written even if it was not given: the default is the
+ * local user name, which differs for the next operator.
+ */
+function sshSections(known: Known): { common: Ssh; own: Ssh[] } {
+  const { answers, logins } = known;
+  const own = answers.hosts.map((host) => ({
+    user: host.user ?? (answers.user === '' ? logins?.get(keyOf(host)) : undefined),
+    port: host.port,
+    identityFile: host.identityFile && portablePath(host.identityFile, known),
+    jump: host.jump && [...host.jump],
+  }));
+  const shared = (['user', 'jump'] as const).filter((field) =>
+    own.every((ssh) => ssh[field] !== undefined && String(ssh[field]) === String(own[0]![field])),
+  );
+  return {
+    common: { ...sshFields(known), ...Object.fromEntries(shared.map((field) => [field, own[0]![field]])) },
+    own: own.map((ssh) =>
+      Object.fromEntries(Object.entries(ssh).filter(([field, value]) => value !== undefined && !shared.some((one) => one === field))),
+    ),
+  };
+}
+
+function sshFields(known: Known): Ssh {
   const { options, answers } = known;
   const { port, jump = [], knownHosts } = options;
   return {
@@ -55,15 +84,10 @@ function sshFields(known: Known): NonNullable<ClusterFileAnswers['ssh']> {
 type FileHost = ClusterFileAnswers['hosts'][number];
 
 function fileHost(
-  { address, user, port, identityFile }: HostEntry,
-  known: Known,
-  { name, place, roles }: { name: string | undefined; place: Place | undefined; roles: NonNullable<FileHost['roles']> },
+  { address }: HostEntry,
+  ssh: Ssh,
+  { name, place, roles }: { name: string | undefined; place: NodePlace | undefined; roles: NonNullable<FileHost['roles']> },
 ): FileHost {
-  const ssh = {
-    ...(user !== undefined && { user }),
-    ...(port !== undefined && { port }),
-    ...(identityFile !== undefined && { identityFile: portablePath(identityFile, known) }),
-  };
   return {
     ...(name !== undefined && { name }),
     address,
@@ -76,12 +100,13 @@ function fileHost(
 /** The names that were given, and else the hosts' own where they can be nodes' names; a host that reports the name of another stays without. */
 function settledNames({ answers: { hosts }, facts }: Known): Map<string, string> {
   const reported = hosts.map((host) => ({ key: keyOf(host), name: host.name ?? facts.get(keyOf(host))?.hostname.toLowerCase() }));
+  const byName = groupBy(reported, ({ name }) => name);
   const usable = reported.filter(
     ({ name }) =>
       name !== undefined &&
       nodeNameComplaint(name) === undefined &&
       reservedNameComplaint(name, { clusterDomain: DEFAULT_CLUSTER_DOMAIN }) === undefined &&
-      reported.filter((other) => other.name === name).length === 1,
+      byName.get(name)!.length === 1,
   );
   const given = hosts.flatMap((host) => (host.name === undefined ? [] : [{ key: keyOf(host), name: host.name }]));
   return new Map([...usable, ...given].map(({ key, name }) => [key, name!]));
@@ -108,11 +133,12 @@ export function connectable(known: Known): Cluster {
       name: keyOf(host),
       named: false,
       address: host.address,
-      privateAddress: undefined,
+      privateAddress: host.privateAddress,
       ssh: {
         ...first!.ssh,
         user: host.user ?? first!.ssh.user,
         port: host.port ?? first!.ssh.port,
+        jump: host.jump ?? first!.ssh.jump,
         identityFile: host.identityFile === undefined ? first!.ssh.identityFile : expandHome(host.identityFile, known.home),
       },
     })),

@@ -1,16 +1,17 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join, relative, resolve, sep } from 'node:path';
+import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { parseKey } from '../../remote/key-file.ts';
-import { hostsOfText } from './hosts-of-text.ts';
-import { hostText, parseHostList, words, type HostEntry, type HostList } from './hosts-input.ts';
 
 /** What a person types where files may be named: `~` is the home directory. */
 export function expandHome(path: string, home: string): string {
   return path === '~' || path.startsWith('~/') ? join(home, path.slice(1)) : resolve(path);
 }
 
-/** A path as given, seen from the cluster file: below the home directory as ~, below the file's directory relative, else absolute. */
+/**
+ * A path as the cluster file should have it, so that the file also works in another checkout: relative to the file, or starting with ~.
+ * Only an absolute path outside of both directories stays absolute.
+ */
 export function portablePath(path: string, { home, file }: { home: string; file: string }): string {
   if (path.startsWith('~/')) return path;
   const absolute = resolve(path);
@@ -21,6 +22,8 @@ export function portablePath(path: string, { home, file }: { home: string; file:
   const besideFile = inside(dirname(file));
   if (besideFile !== undefined) return besideFile;
   const belowHome = inside(home);
+  const isInProject = !isAbsolute(path) && !belowHome?.startsWith('.');
+  if (isInProject) return relative(dirname(file), absolute);
   return belowHome === undefined ? absolute : `~/${belowHome}`;
 }
 
@@ -75,35 +78,5 @@ export function keyComplaint(path: string, home: string): string | undefined {
     return key instanceof Error && !/passphrase/i.test(key.message) ? `this is no private key that can be read: ${key.message}` : undefined;
   } catch (error) {
     return messageOf(error);
-  }
-}
-
-const isFile = (word: string): boolean => /^(?:~|\.{0,2}\/)|\.(?:ini|ya?ml|cfg)$/i.test(word);
-
-export interface HostsRead extends HostList {
-  /** Files name many hosts, of which a person may want some. */
-  fromFile: boolean;
-}
-
-/** Hosts as typed; a word that is a path stands for the hosts that the file there names. */
-export function readHosts(text: string, home: string): HostsRead {
-  const all = words(text);
-  const files = all.filter(isFile);
-  const typed = parseHostList(all.filter((word) => !isFile(word)).join(' '));
-  if (files.length === 0) return { ...typed, fromFile: false };
-  const read = files.map((file) => hostsOfFile(file, home));
-  const hosts = [...typed.hosts, ...read.flatMap((list) => list.hosts)];
-  const problems = [...typed.problems, ...read.flatMap((list) => list.problems)];
-  return { hosts, problems: problems.length > 0 ? problems : parseHostList(hosts.map(hostText).join(' ')).problems, fromFile: true };
-}
-
-function hostsOfFile(file: string, home: string): HostList {
-  const none = (problem: string): HostList => ({ hosts: [], problems: [`${file}: ${problem}`] });
-  try {
-    const hosts: HostEntry[] | undefined = hostsOfText(readFileSync(expandHome(file, home), 'utf8'));
-    if (hosts === undefined) return none('this is no Ansible inventory, no file of k0sctl or kubeasz, and no ssh_config');
-    return hosts.length === 0 ? none('it names no hosts') : { hosts, problems: [] };
-  } catch (error) {
-    return none(messageOf(error));
   }
 }

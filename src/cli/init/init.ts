@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 import { isSlipwayError, SlipwayError } from '../../base/errors.ts';
-import type { Facts } from '../../facts/facts.ts';
+import { andMore } from '../../base/words.ts';
 import { stateDirectory } from '../../pki/state.ts';
 import { aborted, back, personAt, type Back, type Live, type Person } from '../ask/person.ts';
 import { secretFromEnvironment } from '../ask/prompts.ts';
@@ -11,6 +11,8 @@ import { errorText } from '../result/error-text.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { nextCommand } from '../result/next-command.ts';
 import { painter } from '../style.ts';
+import type { Answers, Known } from './answers.ts';
+import { backupFromFlags } from './backup-question.ts';
 import { connectable, draftCluster, draftText } from './draft.ts';
 import { findingsText, hostsText, liveText } from './found.ts';
 import { keyOf, withSharedLogin } from './hosts-input.ts';
@@ -18,9 +20,9 @@ import { interview, settle } from './interview.ts';
 import { type Judge, judgeByPreflight } from './judge.ts';
 import { keptFor, type Kept } from './kept.ts';
 import { type Confidence, mendHosts, refuseFailures, forgetSecret, secretOf } from './mend.ts';
-import { checkFlags, type InitOptions, unanswerable } from './options.ts';
+import { checkFlags, hostsFromFlags, type InitOptions, unanswerable } from './options.ts';
 import { type Probe, sshProbe } from './probe.ts';
-import type { Answers, Known } from './questions.ts';
+import { differencesText, replacedAddresses, rolesText, unknownLogin } from './report.ts';
 import { checkControlPlanes } from './roles.ts';
 import { createSurvey, type Survey } from './survey.ts';
 import type { Wizard } from './wizard.ts';
@@ -51,6 +53,8 @@ export interface Next {
  */
 export async function runInit(options: InitOptions, io: Io, parts: InitParts = {}): Promise<number> {
   checkFlags(options);
+  // Checked before the first question is asked.
+  backupFromFlags(options);
   const wizard: Wizard = {
     options,
     io,
@@ -59,6 +63,8 @@ export async function runInit(options: InitOptions, io: Io, parts: InitParts = {
     home: io.env['HOME'] ?? homedir(),
     file: options.file === '-' ? resolve('cluster.yaml') : resolve(options.file),
   };
+  const { differences = [] } = hostsFromFlags(options, wizard.home) ?? {};
+  if (differences.length > 0) wizard.say(`${differencesText(differences)}\n`);
   const asks = io.interactive && options.input && !options.yes;
   const stop = new AbortController();
   const forget = io.onInterrupt(() => stop.abort());
@@ -88,13 +94,14 @@ export async function runInit(options: InitOptions, io: Io, parts: InitParts = {
 }
 
 /** What hosts have told so far. */
-function factsOf(survey: Survey): Map<string, Facts> {
-  return new Map([...survey.results()].flatMap(([key, result]) => (result?.kind === 'facts' ? [[key, result.facts] as const] : [])));
+function learnedBy(survey: Survey): Pick<Known, 'facts' | 'logins'> {
+  const reached = [...survey.results()].flatMap(([key, result]) => (result?.kind === 'facts' ? [{ key, ...result }] : []));
+  return { facts: new Map(reached.map(({ key, facts }) => [key, facts])), logins: new Map(reached.map(({ key, user }) => [key, user])) };
 }
 
 async function withoutPerson(wizard: Wizard, { survey, judge }: { survey: Survey; judge: Judge }): Promise<number> {
   const { options, paint, say } = wizard;
-  const known = () => ({ ...wizard, facts: factsOf(survey) });
+  const known = () => ({ ...wizard, ...learnedBy(survey) });
   const { answers, complete } = settle({}, known());
   if (complete) checkControlPlanes(answers.hosts, options.controlPlanes);
   const missing = [...(complete ? [] : ['--host']), ...(options.yes ? [] : ['--yes'])];
@@ -108,7 +115,7 @@ async function withoutPerson(wizard: Wizard, { survey, judge }: { survey: Survey
   }
   const draft = { ...known(), answers: settle(withSharedLogin(answers.hosts) ?? {}, known()).answers };
   const { text, blocked } = remarksOn(draft, { judge, paint });
-  if (text !== '') say(text);
+  say(text);
   return finish(wizard, { draft, blocked });
 }
 
@@ -132,7 +139,7 @@ async function withPerson(wizard: Wizard, { person, survey, confidence, judge, n
   };
   const known = (): Omit<Known, 'answers'> => ({
     ...wizard,
-    facts: factsOf(survey),
+    ...learnedBy(survey),
     typed: (hosts) => {
       if (hosts.length > 0) follow({ ...said, hosts });
     },
@@ -184,7 +191,7 @@ async function goOnWith(kept: Kept, { person, say }: { person: Person; say: Wiza
   say(
     hosts === undefined
       ? 'Answers of the last time are kept.'
-      : `The last time you came as far as ${hosts.length === 1 ? 'one host' : `${hosts.length} hosts`}: ${hosts.map(keyOf).join(', ')}`,
+      : `The last time you came as far as ${hosts.length === 1 ? 'one host' : `${hosts.length} hosts`}: ${andMore(hosts.map(keyOf), 20)}`,
   );
   // There is no question before this one, and only a no throws answers away.
   let goesOn: boolean | Back = back;
@@ -218,13 +225,14 @@ function remarksOn(draft: Known, { judge, paint }: { judge: Judge; paint: Wizard
   );
   const findings = judge(cluster, facts);
   const lines = [
-    ...[...warnings, ...inheritedKeys(draft)].map(
+    rolesText(draft),
+    ...[...warnings, ...inheritedKeys(draft), ...replacedAddresses(draft, cluster), ...unknownLogin(cluster)].map(
       ({ message, hint }) =>
         `${paint('yellow', 'warning')} ${message}${hint === undefined ? '' : `\n    ${paint('cyan', 'next:')} ${hint}`}`,
     ),
     ...(findings.length === 0 ? [] : [findingsText(findings, paint)]),
   ];
-  return { text: lines.length === 0 ? '' : `${lines.join('\n')}\n`, blocked: findings.some(({ severity }) => severity === 'error') };
+  return { text: `${lines.join('\n')}\n`, blocked: findings.some(({ severity }) => severity === 'error') };
 }
 
 /** A state directory goes by the name of its cluster alone. */

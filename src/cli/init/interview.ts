@@ -1,5 +1,6 @@
 import { back, type Back, type Person } from '../ask/person.ts';
-import { questions, type Answers, type Known, type Question } from './questions.ts';
+import type { Answers, Known, Question } from './answers.ts';
+import { questions } from './questions.ts';
 
 type Key = keyof Answers;
 type Said = Partial<Answers>;

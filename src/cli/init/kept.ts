@@ -4,8 +4,10 @@ import writeFileAtomic from 'write-file-atomic';
 import * as z from 'zod';
 import { sha256Of } from '../../base/digest.ts';
 import { logDirectory } from '../run/log-file.ts';
+import type { Answers } from './answers.ts';
+import { ROLES } from './host-lists/host-list.ts';
 import { hostText, parseHostList } from './hosts-input.ts';
-import { questions, type Answers } from './questions.ts';
+import { questions } from './questions.ts';
 import type { Wizard } from './wizard.ts';
 
 const text = z.string().max(1000);
@@ -19,7 +21,9 @@ const answers = z
           user: text.optional(),
           port: z.number().optional(),
           identityFile: text.optional(),
-          controlPlane: z.boolean().optional(),
+          privateAddress: text.optional(),
+          jump: z.array(text).optional(),
+          roles: z.array(z.enum(ROLES)).optional(),
         }),
       )
       .min(1)
@@ -29,12 +33,13 @@ const answers = z
     identityFile: text,
     kubernetesVersion: text,
     controlPlanes: z.array(text).min(1),
-    shared: z.boolean(),
+    shared: z.union([z.boolean(), z.literal('listed')]),
     nodeNetwork: text,
     podCidr: text,
     serviceCidr: text,
     flannel: z.enum(['vxlan', 'host-gw', 'wireguard', 'udp']),
     metricsServer: z.boolean(),
+    backup: z.union([z.literal(false), z.strictObject({ to: text, recipient: text, credentialsFile: text.optional() })]),
     /** A digest of the flags that they were given under. */
     flags: text,
   })

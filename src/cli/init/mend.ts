@@ -5,10 +5,11 @@ import { clusterWords } from '../../phases/context/identity.ts';
 import type { SecretQuestion } from '../../remote/target.ts';
 import { aborted, back, type Back, type Choice, type Person } from '../ask/person.ts';
 import type { Paint } from '../style.ts';
+import type { Answers, Known } from './answers.ts';
 import { failuresText, keysText, some } from './found.ts';
 import { keyOf, type HostEntry } from './hosts-input.ts';
 import { keyId, type ProbeResult } from './probe.ts';
-import { questions, type Answers, type Known } from './questions.ts';
+import { questions } from './questions.ts';
 import type { Seen, Survey } from './survey.ts';
 
 /** What a person has allowed and confided while hosts were looked at; it ends with the program. */

@@ -9,6 +9,9 @@ export interface Place {
   interface: string;
 }
 
+/** A host list names no interface. */
+export type NodePlace = Pick<Place, 'address'> & Partial<Place>;
+
 /** Bridges and tunnels of virtual machines, containers and other clusters. */
 const VIRTUAL = /^(lo|docker|br-|veth|virbr|cni|flannel|cali|cilium|kube|tunl|vxlan|podman|lxc|lxd)/;
 
@@ -107,12 +110,14 @@ export function whyNetwork(cidr: string, all: readonly Facts[]): string {
   return other === undefined ? 'No host has a route into it.' : `It overlaps ${other}, to which a host has a route.`;
 }
 
-/** Pod and service networks that overlap nothing that the hosts have a route to, with room for twice the hosts; the defaults when they fit. */
-export function chooseNetworks(all: readonly Facts[], hosts: number): ClusterNetworks {
+/** Pod and service networks that overlap nothing that the hosts have a route to and none of their `addresses`, with room for twice the hosts; the defaults when they fit. */
+export function chooseNetworks(all: readonly Facts[], hosts: number, addresses: readonly string[] = []): ClusterNetworks {
   const taken = takenBy(all);
-  const isFree = (cidr: string): boolean => !taken.some((other) => overlaps(cidr, other));
-  const roomy = (cidr: string): boolean => 2 ** (24 - parseNetwork(cidr)!.prefix) >= hosts * 2;
-  const podCidr = [...POD_NETWORKS, ...LARGE_POD_NETWORKS].find((cidr) => roomy(cidr) && isFree(cidr)) ?? POD_NETWORKS[0]!;
+  const isFree = (cidr: string): boolean =>
+    !taken.some((other) => overlaps(cidr, other)) && !addresses.some((address) => contains(cidr, address));
+  const roomFor = (nodes: number): string | undefined =>
+    [...POD_NETWORKS, ...LARGE_POD_NETWORKS].find((cidr) => 2 ** (24 - parseNetwork(cidr)!.prefix) >= nodes && isFree(cidr));
+  const podCidr = roomFor(hosts * 2) ?? roomFor(hosts) ?? POD_NETWORKS[0]!;
   const serviceCidr = SERVICE_NETWORKS.find((cidr) => isFree(cidr) && !overlaps(cidr, podCidr)) ?? SERVICE_NETWORKS[0]!;
   return { podCidr, serviceCidr };
 }
@@ -146,7 +151,8 @@ const usualAddress = (host: Known): string | undefined =>
 /** Why the usual addresses are bad ones for nodes. */
 function usualFault(known: readonly Known[]): string | undefined {
   const usual = known.flatMap((host) => usualAddress(host) ?? []);
-  const twice = usual.find((address, i) => usual.indexOf(address) !== i);
+  const seen = new Set<string>();
+  const twice = usual.find((address) => seen.has(address) || !seen.add(address));
   if (twice !== undefined) return `several nodes have the address ${twice}`;
   const open = usual.find(isPublic);
   return open === undefined ? undefined : `a node has the public address ${open}`;
@@ -157,6 +163,7 @@ function usualFault(known: readonly Known[]): string | undefined {
  * network, or SSH does not reach the hosts by their own.
  */
 export function proposeNodeNetwork(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): string {
+  if (listsPrivateAddresses(hosts)) return '';
   const known = lookedAt(hosts, facts);
   const shared = nodeNetworks(hosts, facts);
   const isUsual = ({ places }: SharedNetwork): boolean => places.every(({ address }, i) => address === usualAddress(known[i]!));
@@ -169,8 +176,11 @@ export function proposeNodeNetwork(hosts: readonly HostEntry[], facts: ReadonlyM
   return known.some(isStrange) ? ((shared.find(isUsual) ?? better)?.cidr ?? '') : '';
 }
 
+const listsPrivateAddresses = (hosts: readonly HostEntry[]): boolean => hosts.some(({ privateAddress }) => privateAddress !== undefined);
+
 /** Where the cluster's own traffic goes when no network is named, to follow "where". */
 export function usualWay(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): string {
+  if (listsPrivateAddresses(hosts)) return 'the host list says';
   const others = hosts.filter(({ address }) => !isIPv4(address)).length + lookedAt(hosts, facts).filter(isStrange).length;
   if (others === 0) return 'SSH goes';
   return others === hosts.length ? 'the default route goes' : 'SSH goes, or for some hosts the default route';
@@ -178,6 +188,7 @@ export function usualWay(hosts: readonly HostEntry[], facts: ReadonlyMap<string,
 
 export function whyNodeNetwork(cidr: string, hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): string {
   const known = lookedAt(hosts, facts);
+  if (cidr === '' && listsPrivateAddresses(hosts)) return 'The host list has private addresses.';
   const fault = usualFault(known);
   if (fault !== undefined) return `${cidr === '' ? 'This way' : 'Without it'} ${fault}.`;
   if (known.some(isStrange)) return 'SSH reaches hosts by addresses that are not their own.';
@@ -188,19 +199,27 @@ export function whyNodeNetwork(cidr: string, hosts: readonly HostEntry[], facts:
 }
 
 /** The address of each host for the cluster's own traffic, where that is not the one that SSH uses. Throws NETWORK_NOT_FOUND (usage). */
-export function nodePlaces(cidr: string, hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): Map<string, Place> {
-  const known = lookedAt(hosts, facts);
+export function nodePlaces(cidr: string, hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): Map<string, NodePlace> {
+  const listed = new Map(
+    hosts.flatMap((host): [string, NodePlace][] => {
+      const { privateAddress: address } = host;
+      return address !== undefined && (cidr === '' || contains(cidr, address)) ? [[keyOf(host), { address }]] : [];
+    }),
+  );
+  const others = hosts.filter((host) => !listed.has(keyOf(host)));
+  const known = lookedAt(others, facts);
   if (cidr !== '') {
-    const lost = hosts.find((host) => !facts.has(keyOf(host)) && !(isIPv4(host.address) && contains(cidr, host.address)));
+    const lost = others.find((host) => !facts.has(keyOf(host)) && !(isIPv4(host.address) && contains(cidr, host.address)));
     if (lost !== undefined) throw notLookedAt(keyOf(lost), cidr);
-    return new Map(known.map((host) => [host.key, named(host, cidr)]));
+    return new Map([...listed, ...known.map((host) => [host.key, named(host, cidr)] as const)]);
   }
-  return new Map(
-    known.filter(isStrange).flatMap(({ key, facts: own }) => {
+  return new Map([
+    ...listed,
+    ...known.filter(isStrange).flatMap(({ key, facts: own }) => {
       const place = ownPlace(own);
       return place === undefined ? [] : [[key, place] as const];
     }),
-  );
+  ]);
 }
 
 function notLookedAt(host: string, cidr: string): SlipwayError {

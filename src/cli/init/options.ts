@@ -1,9 +1,9 @@
 import type * as z from 'zod';
 import { SlipwayError } from '../../base/errors.ts';
+import { once, oncePerText } from '../../base/once.ts';
 import { parseNetwork } from '../../config/addresses.ts';
 import * as fields from '../../config/fields.ts';
-import { readHosts } from './files.ts';
-import type { HostEntry } from './hosts-input.ts';
+import { type HostsRead, readHosts } from './read-hosts.ts';
 
 /** The flags of `slipway init [FILE]`; each answers a question. */
 export interface InitOptions {
@@ -37,6 +37,10 @@ export interface InitOptions {
   metricsServer?: boolean | undefined;
   podCidr?: string | undefined;
   serviceCidr?: string | undefined;
+  /** A directory on the hosts, or the URL of a bucket. */
+  backupTo?: string | undefined;
+  backupRecipient?: string | undefined;
+  backupCredentials?: string | undefined;
 }
 
 /** Throws FLAG_INVALID (usage) for a flag whose value no cluster file could hold, and NETWORK_INVALID (usage). */
@@ -69,18 +73,22 @@ export function checkFlags({ name, user, port, jump = [], kubernetesVersion, pod
 }
 
 /** The hosts that were given as flags; undefined when there were none. Throws HOSTS_INVALID (usage). */
-export function hostsFromFlags({ host = [] }: InitOptions, home: string): readonly HostEntry[] | undefined {
-  if (host.length === 0) return undefined;
-  const { hosts, problems } = readHosts(host.join(' '), home);
-  if (problems.length > 0) {
-    throw new SlipwayError(`--host: ${problems.join('; ')}`, {
-      code: 'HOSTS_INVALID',
-      category: 'usage',
-      hint: 'Write for instance --host 10.0.0.[11-13] or --host cp-1=admin@10.0.0.11:22.',
-    });
-  }
-  return hosts;
+export function hostsFromFlags(options: InitOptions, home: string): HostsRead | undefined {
+  if ((options.host ?? []).length === 0) return undefined;
+  const read = readOnce(options)(home);
+  if (read.problems.length === 0) return read;
+  throw new SlipwayError(`--host: ${read.problems.join('; ')}`, {
+    code: 'HOSTS_INVALID',
+    category: 'usage',
+    hint:
+      read.files.length === 0
+        ? 'Write for instance --host 10.0.0.[11-13] or --host cp-1=admin@10.0.0.11:22.'
+        : 'A host list is plain text with one host on each line, CSV, an Ansible inventory, a k0sctl configuration or an ssh_config file.',
+  });
 }
+
+/** The flags are consulted after every answer, and a pipe can be read only once. */
+const readOnce = once(({ host = [], user }: InitOptions) => oncePerText((home) => readHosts(host, { home, user })));
 
 /** Questions that only flags can answer, because there is no terminal or because nothing may be asked: all of them at once. */
 export function unanswerable(flags: readonly string[]): SlipwayError {

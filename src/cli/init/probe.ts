@@ -11,7 +11,8 @@ import { targetsOf } from '../../verbs/open/targets.ts';
 
 /** What became of one host. */
 export type ProbeResult =
-  | { kind: 'facts'; facts: Facts }
+  /** `user` is the login that succeeded. */
+  | { kind: 'facts'; facts: Facts; user?: string }
   /** Its key is not in known_hosts; nothing was sent to it. */
   | { kind: 'unknown-key'; question: HostKeyQuestion }
   /** `wanted`: it may work with the right password, passphrase or answer to this. */
@@ -98,7 +99,7 @@ async function look(
     if (target === undefined) throw bug(`no way to reach ${host.name}`);
     const { runner } = await connectThrough(target, hops, { prompts, signal: request.signal });
     try {
-      return { kind: 'facts', facts: await readFacts(host.name, runner, request) };
+      return { kind: 'facts', facts: await readFacts(host.name, runner, request), user: target.user };
     } finally {
       await runner.close();
     }

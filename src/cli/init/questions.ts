@@ -1,74 +1,30 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { kubernetesVersions, newestPatches, supportEnds } from '../../artifacts/catalogue.ts';
+import { newestPatches, supportEnds } from '../../artifacts/catalogue.ts';
 import { sha256Of } from '../../base/digest.ts';
+import { andMore } from '../../base/words.ts';
 import * as fields from '../../config/fields.ts';
 import { overlaps } from '../../config/addresses.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../config/schema.ts';
-import type { Facts } from '../../facts/facts.ts';
 import { stateDirectory } from '../../pki/state.ts';
 import { back, type Back, type Person } from '../ask/person.ts';
-import { completePath, keyComplaint, privateKeys, readHosts } from './files.ts';
+import type { Answers, Known, Question } from './answers.ts';
+import { backupQuestion } from './backup-question.ts';
+import { completePath, keyComplaint, privateKeys } from './files.ts';
 import { some } from './found.ts';
-import { hostsOfLines, hostText, keyOf, type HostEntry } from './hosts-input.ts';
-import { chooseNetworks, nodeNetworks, proposeNodeNetwork, usualWay, whyNetwork, whyNodeNetwork } from './networks.ts';
-import { hostsFromFlags, type InitOptions } from './options.ts';
-import { possibleCounts, proposeControlPlanes, proposeRoles, whyCount, whyShared } from './roles.ts';
-import { hostsOfText } from './hosts-of-text.ts';
-
-/** What a person decides. Empty texts mean: as ssh does it, as the hosts have it. */
-export interface Answers {
-  hosts: readonly HostEntry[];
-  name: string;
-  user: string;
-  identityFile: string;
-  kubernetesVersion: string;
-  /** Their keys. */
-  controlPlanes: readonly string[];
-  /** Whether control planes take ordinary pods. */
-  shared: boolean;
-  /** The network of the nodes' own traffic. */
-  nodeNetwork: string;
-  podCidr: string;
-  serviceCidr: string;
-  flannel: 'vxlan' | 'host-gw' | 'wireguard' | 'udp';
-  metricsServer: boolean;
-}
-
-/** What is known when a question comes up. */
-export interface Known {
-  options: InitOptions;
-  home: string;
-  /** The cluster file to be, absolute. */
-  file: string;
-  /** By key of the host. */
-  facts: ReadonlyMap<string, Facts>;
-  /** The answers to the questions that stand before this one. */
-  answers: Answers;
-  /** Is told of hosts while they are typed. */
-  typed?: ((hosts: readonly HostEntry[]) => void) | undefined;
-}
-
-/** One thing to decide. What asks, shows, changes, keeps and proposes it goes by this. */
-export interface Question<T> {
-  /** How the summary calls it. */
-  title: string;
-  /** Put to everybody; the others have proposals that the summary shows, where each can be opened. */
-  always?: boolean;
-  /** What a flag says. */
-  given(options: InitOptions, home: string): T | undefined;
-  /** The answer without a person; undefined when only a person can tell. */
-  propose(known: Known): T | undefined;
-  /** Whether an earlier answer is still good. Default: yes. */
-  holds?(answer: T, known: Known): boolean;
-  /** `now` is the answer as it stands. */
-  ask(person: Person, now: T | undefined, known: Known): Promise<T | Back>;
-  /** What else changes once a person has answered. */
-  entails?(person: Person, known: Known): Promise<Partial<Answers>>;
-  shown(answer: T, known: Known): string;
-  /** The reason for the answer. */
-  why?(answer: T, known: Known): string | undefined;
-}
+import { askHosts } from './hosts-question.ts';
+import { hostText, keyOf, nameOf } from './hosts-input.ts';
+import {
+  chooseNetworks,
+  type ClusterNetworks,
+  nodeNetworks,
+  proposeNodeNetwork,
+  usualWay,
+  whyNetwork,
+  whyNodeNetwork,
+} from './networks.ts';
+import { hostsFromFlags } from './options.ts';
+import { followsHostList, possibleCounts, proposeControlPlanes, proposeSharing, whyCount, whyShared } from './roles.ts';
 
 const keys = ({ answers }: Known): string[] => answers.hosts.map(keyOf);
 
@@ -77,10 +33,10 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
   hosts: {
     title: 'Hosts',
     always: true,
-    given: hostsFromFlags,
+    given: (options, home) => hostsFromFlags(options, home)?.hosts,
     propose: () => undefined,
     ask: askHosts,
-    shown: (hosts) => `${hosts.length}: ${hosts.map(hostText).join(', ')}`,
+    shown: (hosts) => `${hosts.length}: ${andMore(hosts.map(hostText), 20)}`,
   },
   name: {
     title: 'Name',
@@ -124,9 +80,8 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     ask: (person, now) =>
       person.choose({
         message: 'Which Kubernetes?',
-        choices: kubernetesVersions
-          .filter((version) => version === now || newestPatches().includes(version))
-          .reverse()
+        choices: [...new Set([...newestPatches(), ...(now === undefined ? [] : [now])])]
+          .sort((a, b) => b.localeCompare(a, 'en', { numeric: true }))
           .map((version) => ({ value: version, name: `${version.padEnd(8)}${supported(version)}` })),
         default: now,
       }),
@@ -138,18 +93,23 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     // The number is a flag, and which hosts they are a proposal: see proposeControlPlanes.
     given: () => undefined,
     propose: ({ options, answers, facts }) => proposeControlPlanes(answers.hosts, facts, options.controlPlanes),
-    holds: (chosen, known) => chosen.every((key) => keys(known).includes(key)),
+    holds: (chosen, known) => new Set([...keys(known), ...chosen]).size === known.answers.hosts.length,
     ask: askControlPlanes,
-    shown: (chosen, known) => chosen.map((key) => nameOf(key, known)).join(', '),
+    shown: (chosen, known) =>
+      known.answers.hosts
+        .filter((host) => chosen.includes(keyOf(host)))
+        .map((host) => nameOf(host, known))
+        .join(', '),
     why: (chosen, { answers }) => whyCount(chosen.length, answers.hosts.length),
   },
   shared: {
     title: 'Ordinary pods',
     given: ({ controlPlanePods }) => controlPlanePods,
-    propose: ({ answers }) => proposeRoles(answers.hosts.length, answers.controlPlanes.length).shared,
-    holds: (shared, { answers }) => shared || answers.controlPlanes.length < answers.hosts.length,
+    propose: ({ answers }) => proposeSharing(answers),
+    holds: (shared, { answers }) =>
+      shared === 'listed' ? followsHostList(answers) : shared || answers.controlPlanes.length < answers.hosts.length,
     ask: (person, now) => person.confirm({ message: 'Shall control planes take ordinary pods too?', default: now === true }),
-    shown: (shared) => (shared ? 'on every host' : 'on workers only'),
+    shown: (shared) => (shared === 'listed' ? 'as in the host list' : shared ? 'on every host' : 'on workers only'),
     why: (shared, { answers }) =>
       whyShared(shared, { controlPlanes: answers.controlPlanes.length, workers: answers.hosts.length - answers.controlPlanes.length }),
   },
@@ -176,7 +136,7 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
   podCidr: {
     title: 'Pod network',
     given: ({ podCidr }) => podCidr,
-    propose: ({ answers, facts }) => chooseNetworks([...facts.values()], answers.hosts.length).podCidr,
+    propose: (known) => proposeNetworks(known).podCidr,
     ask: (person, now) => askNetwork(person, { message: 'Network for pods:', now }),
     shown: (cidr) => cidr,
     why: (cidr, { facts }) => whyNetwork(cidr, [...facts.values()]),
@@ -184,7 +144,7 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
   serviceCidr: {
     title: 'Service network',
     given: ({ serviceCidr }) => serviceCidr,
-    propose: ({ answers, facts }) => chooseNetworks([...facts.values()], answers.hosts.length).serviceCidr,
+    propose: (known) => proposeNetworks(known).serviceCidr,
     holds: (cidr, { answers }) => !overlaps(cidr, answers.podCidr),
     ask: (person, now, { answers }) => askNetwork(person, { message: 'Network for services:', now, beside: answers.podCidr }),
     shown: (cidr) => cidr,
@@ -211,6 +171,7 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     shown: (wanted) => (wanted ? 'yes' : 'no'),
     why: () => 'It is what kubectl top and autoscaling need; it can be added later.',
   },
+  backup: backupQuestion,
 };
 
 const backends: Readonly<Record<string, string>> = {
@@ -219,53 +180,10 @@ const backends: Readonly<Record<string, string>> = {
   wireguard: 'encrypted, for networks that others can read',
 };
 
-async function askHosts(
-  person: Person,
-  now: readonly HostEntry[] | undefined,
-  { home, typed }: Known,
-): Promise<readonly HostEntry[] | Back> {
-  const pasted: HostEntry[] = [];
-  for (;;) {
-    const text = await person.text({
-      message: 'Hosts:',
-      value: now?.map(hostText).join(' '),
-      hint: '10.0.0.[11-14] stands for four. Paste a column, or name a file: ~/.ssh/config, an Ansible inventory, k0sctl.yaml',
-      check: (given) => {
-        const { hosts, problems } = readHosts(given, home);
-        return problems[0] ?? (hosts.length === 0 ? 'at least one host is needed' : undefined);
-      },
-      complete: (word) => completePath(word, home),
-      pasted(lines) {
-        const hosts = hostsOfText(lines);
-        pasted.unshift(...(hosts ?? []));
-        return hosts?.map(hostText).join(' ') ?? hostsOfLines(lines);
-      },
-      typing(given) {
-        // The last word may still grow. Nobody logs in to the hosts of a file before they are chosen.
-        const { hosts, fromFile } = readHosts(given.replace(/[^\s,;]*$/, ''), home);
-        if (!fromFile) typed?.(hosts);
-      },
-    });
-    if (text === back) return back;
-    const { hosts, fromFile } = readHosts(text, home);
-    const earlier = [...pasted, ...(now ?? [])];
-    const known = hosts.map((host) => ({ ...besideText(earlier.find((before) => keyOf(before) === keyOf(host))), ...host }));
-    if (!fromFile || hosts.length === 1) return known;
-    const picked = await person.pick({
-      message: 'Which of them?',
-      choices: known.map((host) => ({ value: keyOf(host), name: hostText(host), checked: !/\.ssh\/config/.test(text) })),
-      check: (chosen) => (chosen.length === 0 ? 'at least one host is needed' : undefined),
-    });
-    if (picked !== back) return known.filter((host) => picked.includes(keyOf(host)));
-    now = undefined;
-  }
+function proposeNetworks({ answers: { hosts }, facts }: Known): ClusterNetworks {
+  const addresses = hosts.flatMap(({ address, privateAddress }) => [address, privateAddress ?? address]);
+  return chooseNetworks([...facts.values()], hosts.length, addresses);
 }
-
-/** What another tool's file said of a host, and its text does not. */
-const besideText = ({ identityFile, controlPlane }: Partial<HostEntry> = {}): Partial<HostEntry> => ({
-  ...(identityFile !== undefined && { identityFile }),
-  ...(controlPlane !== undefined && { controlPlane }),
-});
 
 type Login = 'user' | 'identityFile';
 
@@ -325,7 +243,11 @@ async function askControlPlanes(person: Person, now: readonly string[] | undefin
           });
     if (count === back) return back;
     const proposed = now?.length === Number(count) ? now : proposeControlPlanes(answers.hosts, facts, Number(count));
-    const choices = keys(known).map((key) => ({ value: key, name: nameOf(key, known), checked: proposed.includes(key) }));
+    const choices = answers.hosts.map((host) => ({
+      value: keyOf(host),
+      name: nameOf(host, known),
+      checked: proposed.includes(keyOf(host)),
+    }));
     const chosen =
       count === '1'
         ? await person.choose({ message: 'Which host shall be the control plane?', choices, default: proposed[0] })
@@ -363,10 +285,6 @@ function proposeName({ file, home, answers }: Known): string {
   const isTaken = !existsSync(file) && existsSync(stateDirectory(file, name));
   if (saysSomething && !isTaken && fields.clusterName.safeParse(name).success) return name;
   return `k8s-${sha256Of(answers.hosts.map(hostText).join()).slice(0, 4)}`;
-}
-
-function nameOf(key: string, { answers, facts }: Known): string {
-  return answers.hosts.find((host) => keyOf(host) === key)?.name ?? facts.get(key)?.hostname ?? key;
 }
 
 function supported(version: string): string {

@@ -1,7 +1,8 @@
 import { SlipwayError } from '../../base/errors.ts';
-import { count } from '../../base/words.ts';
+import { andMore, count } from '../../base/words.ts';
 import type { Role } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
+import { ROLES } from './host-lists/host-list.ts';
 import { keyOf, type HostEntry } from './hosts-input.ts';
 
 export interface RoleProposal {
@@ -38,7 +39,8 @@ export function whyCount(count: number, hosts: number): string {
   return `${count} control planes: the cluster survives the loss of any ${count === 3 ? 'one' : (count - 1) / 2} of them.`;
 }
 
-export function whyShared(shared: boolean, { controlPlanes, workers }: { controlPlanes: number; workers: number }): string {
+export function whyShared(shared: Sharing, { controlPlanes, workers }: { controlPlanes: number; workers: number }): string {
+  if (shared === 'listed') return 'Control planes that the host list also makes workers take ordinary pods.';
   const one = controlPlanes === 1;
   if (!shared) return `Ordinary pods stay away from the control ${one ? 'plane' : 'planes'}.`;
   const why = workers === 0 ? ', as there is no other host' : workers < 2 ? ', as there are few other hosts' : '';
@@ -51,6 +53,50 @@ export function assignRoles(
   { chosen, shared }: { chosen: ReadonlySet<string>; shared: boolean },
 ): Map<string, Role[]> {
   return new Map(hosts.map((host) => [host, chosen.has(host) ? (shared ? ['control-plane', 'worker'] : ['control-plane']) : ['worker']]));
+}
+
+/** Whether control planes take ordinary pods; `listed`: only those that the host list also makes workers. */
+export type Sharing = boolean | 'listed';
+
+interface RoleAnswers {
+  hosts: readonly HostEntry[];
+  controlPlanes: readonly string[];
+  shared: Sharing;
+}
+
+const listedAs = (hosts: readonly HostEntry[], role: Role): string[] => hosts.filter(({ roles }) => roles?.includes(role)).map(keyOf);
+
+const isSameSet = (a: readonly string[], b: readonly string[]): boolean => a.length === b.length && new Set([...a, ...b]).size === a.length;
+
+/** Whether the control planes are those of the host list. Only then does the rest of its layout apply. */
+export const followsHostList = ({ hosts, controlPlanes }: Omit<RoleAnswers, 'shared'>): boolean =>
+  isSameSet(listedAs(hosts, 'control-plane'), controlPlanes);
+
+/** As the host list has it, unless that leaves no host for ordinary pods. */
+export function proposeSharing({ hosts, controlPlanes }: Omit<RoleAnswers, 'shared'>): Sharing {
+  const workers = new Set(listedAs(hosts, 'worker'));
+  if (workers.size === 0 || !followsHostList({ hosts, controlPlanes })) return proposeRoles(hosts.length, controlPlanes.length).shared;
+  const sharing = controlPlanes.filter((key) => workers.has(key)).length;
+  return sharing > 0 && (sharing === controlPlanes.length || 'listed');
+}
+
+/** The roles to write for each host, by its key. The role etcd is written only where the members are not simply the control planes. */
+export function rolesOf({ hosts, controlPlanes, shared }: RoleAnswers): Map<string, Role[]> {
+  const assigned = assignRoles(hosts.map(keyOf), { chosen: new Set(controlPlanes), shared: shared === true });
+  if (!followsHostList({ hosts, controlPlanes })) return assigned;
+  const namesMembers = !isSameSet(listedAs(hosts, 'etcd'), controlPlanes);
+  return new Map(
+    hosts.map((host) => {
+      const { roles: listed = ['worker'] } = host;
+      const own = assigned.get(keyOf(host))!;
+      const has: Record<Role, boolean> = {
+        'control-plane': own.includes('control-plane'),
+        etcd: namesMembers && listed.includes('etcd'),
+        worker: own.includes('control-plane') && shared !== 'listed' ? shared : listed.includes('worker'),
+      };
+      return [keyOf(host), ROLES.filter((role) => has[role])];
+    }),
+  );
 }
 
 /** Memory for the API server and etcd with some air; below this a host comes last. */
@@ -67,15 +113,15 @@ type Wish = number | readonly string[] | undefined;
 export function proposeControlPlanes(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>, wish?: Wish): string[] {
   const wanted = wishFault(hosts, wish) === undefined ? wish : undefined;
   if (typeof wanted === 'object') return wanted.map((name) => keyOf(hostCalled(name, hosts)!));
-  const marked = hosts.filter(({ controlPlane }) => controlPlane === true);
-  const count = wanted ?? (possibleCounts(hosts.length).includes(marked.length) ? marked.length : proposeRoles(hosts.length).controlPlanes);
+  const listed = listedAs(hosts, 'control-plane');
+  const count = wanted ?? (listed.length || proposeRoles(hosts.length).controlPlanes);
   const weakness = (host: HostEntry): number => {
     const own = facts.get(keyOf(host));
     const weak = own === undefined ? (facts.size === 0 ? 0 : 2) : own.memory.total < ENOUGH ? 1 : 0;
-    return weak - (host.controlPlane === true ? 3 : 0);
+    return weak + (host.roles === undefined ? 3 : host.roles.includes('control-plane') ? 0 : 6);
   };
-  const chosen = [...hosts].sort((a, b) => weakness(a) - weakness(b)).slice(0, count);
-  return hosts.filter((host) => chosen.includes(host)).map(keyOf);
+  const chosen = new Set(hosts.toSorted((a, b) => weakness(a) - weakness(b)).slice(0, count));
+  return hosts.filter((host) => chosen.has(host)).map(keyOf);
 }
 
 /** Throws CONTROL_PLANES_INVALID (usage) when these hosts cannot give the control planes that are wanted. */
@@ -89,7 +135,7 @@ function wishFault(hosts: readonly HostEntry[], wanted: Wish): SlipwayError | un
     const stranger = wanted.find((name) => hostCalled(name, hosts) === undefined);
     return stranger === undefined
       ? undefined
-      : invalid(`${stranger} is not among the hosts`, `It is one of ${hosts.map(keyOf).join(', ')}.`);
+      : invalid(`${stranger} is not among the hosts`, `It is one of ${andMore(hosts.map(keyOf), 20)}.`);
   }
   if (wanted === undefined || (Number.isInteger(wanted) && wanted >= 1 && wanted <= hosts.length)) return undefined;
   return invalid(

@@ -45,6 +45,7 @@ const answer = async (question: RegExp, ...keys: string[]): Promise<string> => {
   await terminal.press(...keys);
   return screen;
 };
+const skipBackup = (): Promise<string> => answer(/Off-host backup destination:/, 'Enter');
 /** The keys are good: they are the lab's. */
 const acceptKeys = async (): Promise<void> => {
   await terminal.until(/(Is that its key|Are these their keys, all of them)\?/);
@@ -68,6 +69,7 @@ test('a person changes an answer, leaves with Ctrl-C, goes on, and has the file 
   await terminal.until(/Name of the cluster:/);
   await terminal.type('harbour');
   await terminal.press('Enter');
+  await skipBackup();
   await terminal.until(/Are these their keys/);
   await terminal.press('C-c');
   await terminal.until(/your answers are kept[^]*exit code 130/);
@@ -88,7 +90,7 @@ test('a person changes an answer, leaves with Ctrl-C, goes on, and has the file 
 kind: Cluster
 metadata: { name: harbour }
 spec:
-  ssh: { knownHosts: known_hosts }
+  ssh: { user: root, knownHosts: known_hosts }
   addons: { metricsServer: true }
   hosts:
     - { name: cp-1, address: ${address['cp-1']}, roles: [control-plane, worker] }
@@ -112,6 +114,7 @@ test('a host that is down is left out, and one that knows another user gets a lo
   await terminal.type(`${address['cp-1']} ${address['w-1']} ${address['w-2']}`);
   await terminal.press('Enter');
   await answer(/Name of the cluster:/, 'Enter');
+  await skipBackup();
   await acceptKeys();
   for (let mended = 0; mended < 2; mended++) {
     const [, host] = /\n\? (\S+): what now\?/.exec(await terminal.until(/\n\? \S+: what now\?/))!;
@@ -124,7 +127,7 @@ test('a host that is down is left out, and one that knows another user gets a lo
   await terminal.until(/Is this the cluster that you want\?/);
   await accept();
   expect((await written()).hosts.map((host) => [host.name, host.ssh.user])).toEqual([
-    ['cp-1', undefined],
+    ['cp-1', 'root'],
     ['w-1', 'admin'],
   ]);
   await powerOn({ name: lab.name, host: 'w-2' });
@@ -138,6 +141,7 @@ test('hosts that refuse the usual keys are logged in to with another one', async
   await terminal.type(address['cp-1']!);
   await terminal.press('Enter');
   await answer(/Name of the cluster:/, 'Enter');
+  await skipBackup();
   await acceptKeys();
   await terminal.until(/what now\?/);
   await pick(/Log in with another key/);
@@ -167,6 +171,7 @@ test('a node of another cluster is named and left out; hosts with one machine-id
     await terminal.type(`${address['cp-1']} ${address['w-3']} ${taken}`);
     await terminal.press('Enter');
     await answer(/Name of the cluster:/, 'Enter');
+    await skipBackup();
     await acceptKeys();
     await terminal.until(new RegExp(`${taken} is part of a running cluster already: [^]*${other.name}`));
     await pick(/Leave it out/);

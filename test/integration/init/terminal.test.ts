@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { packageRoot } from '../../../src/base/package-root.ts';
@@ -51,6 +51,8 @@ test('a person types a host, compares its key, mends the login, changes an answe
   await terminal.until(/Name of the cluster:/);
   await terminal.type('demo');
   await terminal.press('Enter');
+  await terminal.until(/Off-host backup destination:/);
+  await terminal.press('Enter');
   const question = await terminal.until(/Is that its key\?/);
   expect(question).toMatch(new RegExp(`127\\.0\\.0\\.1:${sshd.port} +ssh-ed25519 +SHA256:`));
   await terminal.type('y');
@@ -85,6 +87,8 @@ test('a person types a host, compares its key, mends the login, changes an answe
       { address: '127.0.0.1', roles: ['control-plane', 'etcd', 'worker'], ssh: { port: sshd.port, identityFile: sshd.identityFile } },
     ],
   });
+  expect((await written()).backup).toBeUndefined();
+  expect(await readFile(file(), 'utf8')).toContain(`user: ${userInfo().username}`);
   expect(await readFile(join(home, 'known_hosts'), 'utf8')).toContain(`[127.0.0.1]:${sshd.port} ssh-ed25519 `);
 }, 180_000);
 

@@ -42,6 +42,7 @@ test('a new file explains itself', () => {
      # api: { endpoint: node-local, certSANs: [] }   # or endpoint: { host: lb.example.com, port: 6443 }
      # artifacts: { source: auto }       # auto | release | { mirror: URL } | { bundle: FILE } | go
      # addons: { coredns: true, metricsServer: false, manifests: [] }
+     # backup: { to: [/mnt/backup], recipients: [age1...] }   # daily, encrypted, off the hosts
      # components: { kubelet: { args: { v: 2 } } }
    "
   `);

@@ -36,7 +36,13 @@ describe('a list of hosts', () => {
     ['10.0.0.[14-11]', '10.0.0.[14-11] has a range that cannot be read; write it as in 10.0.0.[11-14]'],
     ['10.0.0.[a-b]', '10.0.0.[a-b] has a range that cannot be read; write it as in 10.0.0.[11-14]'],
     ['10.0.0.[1-2', '10.0.0.[1-2 has a range that cannot be read; write it as in 10.0.0.[11-14]'],
-    ['n[1-99999999]', 'n[1-99999999] has a range that cannot be read; write it as in 10.0.0.[11-14]'],
+    ['n[1-99999999]', 'n[1-99999999] stands for more than 10,000 hosts, which is the limit'],
+    ['n[1-9999]-[1-9999]', 'n[1-9999]-[1-9999] stands for more than 10,000 hosts, which is the limit'],
+    ['a[1-6000] b[1-6000]', 'these are more than 10,000 hosts, which is the limit'],
+    [
+      '10.0.0.[9007199254740992-9007199254740993]',
+      '10.0.0.[9007199254740992-9007199254740993] has a range that cannot be read; write it as in 10.0.0.[11-14]',
+    ],
     ['10.0.0.1 10.0.0.[1-2]', '10.0.0.1 is there twice'],
     ['fd00::1', 'fd00::1 is an IPv6 address, and Slipway builds IPv4 clusters only'],
     ['10.0.0.0/24', '10.0.0.0/24 has a slash'],
@@ -47,6 +53,10 @@ describe('a list of hosts', () => {
     ['a$b', 'a$b is neither an IPv4 address nor a DNS name'],
   ])('%j is refused', (text, problem) => {
     expect(parseHostList(text).problems).toContain(problem);
+  });
+
+  test('may have 10,000 hosts', () => {
+    expect(parseHostList('n[1-10000]')).toMatchObject({ problems: [], hosts: { length: 10_000 } });
   });
 
   test('of ports of one address is not a repetition', () => {

@@ -65,13 +65,14 @@ async function run(answers: Answers, { more = {}, probe = hosts() }: { more?: Pa
 
 /** What the wizard asks at its end. */
 const SUMMARY = 'Is this the cluster';
+const BACKUP = 'Off-host backup destination:';
 const rows = ({ offered }: ReturnType<typeof person>) => offered.get('Is this the cluster that you want?')!.map(({ name }) => name);
 
 describe('at a terminal', () => {
-  test('two questions and a look at the proposals make a cluster of three hosts', async () => {
+  test('three questions and a look at the proposals make a cluster of three hosts', async () => {
     const { code, io, questions } = await run({ 'Hosts:': ['10.0.0.[11-13]'], 'Name of': ['prod'] });
     expect(code).toBe(0);
-    expect(questions.asked).toEqual(['Hosts:', 'Name of the cluster:', 'Is this the cluster that you want?']);
+    expect(questions.asked).toEqual(['Hosts:', 'Name of the cluster:', BACKUP, 'Is this the cluster that you want?']);
     expect(questions.offered.get('Is this the cluster that you want?')!.map(({ name }) => name)).toEqual([
       `Yes: write ${file()}`,
       'Show the file first',
@@ -87,6 +88,7 @@ describe('at a terminal', () => {
       'Service network  10.96.0.0/16',
       'Between nodes    vxlan',
       'metrics-server   no',
+      'Off-host backups none',
     ]);
     expect(written()).toMatchObject({
       name: 'prod',
@@ -163,8 +165,48 @@ describe('at a terminal', () => {
     expect(readFileSync(file(), 'utf8')).toContain('ssh: { user: root, identityFile: id }');
   });
 
+  const recipient = 'age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p';
+
+  test('a directory for off-host backups becomes spec.backup, and a private key is refused as the recipient', async () => {
+    const { questions } = await run({
+      'Hosts:': ['10.0.0.11'],
+      [BACKUP]: ['backups', 's3://bucket', '/var/backups/slipway', '/mnt/nfs/', '/mnt/backup/'],
+      'Public key': [back, 'AGE-SECRET-KEY-1ABC', recipient],
+    });
+    expect(questions.asked.filter((line) => line.startsWith('  refused'))).toHaveLength(4);
+    expect(written().backup).toMatchObject({ to: ['/mnt/backup'], recipients: [recipient] });
+    expect(rows(questions)).toContain('Off-host backups daily to /mnt/backup/');
+  });
+
+  test.each([
+    ['https://minio.example.com:9000/backups', { endpoint: 'https://minio.example.com:9000', prefix: '', region: 'us-east-1' }],
+    ['https://s3.eu-west-1.amazonaws.com/backups/k8s/prod', { prefix: 'k8s/prod', region: 'eu-west-1' }],
+    ['https://backups.s3.eu-west-1.amazonaws.com/prod', { endpoint: 'https://s3.eu-west-1.amazonaws.com', prefix: 'prod' }],
+  ])('the bucket %s becomes spec.backup', async (url, s3) => {
+    const credentialsFile = join(directory, 's3.ini');
+    writeFileSync(credentialsFile, '');
+    await run({ 'Hosts:': ['10.0.0.11'], [BACKUP]: [url], 'File with': ['~/missing', credentialsFile], 'Public key': [recipient] });
+    expect(written().backup).toMatchObject({ to: [{ s3: { ...s3, bucket: 'backups', credentialsFile } }] });
+  });
+
+  test('flags answer the question about backups, and half of them is an error', async () => {
+    const more = { host: ['10.0.0.11'], name: 'a', backupTo: '/mnt/backup' };
+    await expect(run({}, { more })).rejects.toMatchObject({ code: 'FLAG_INVALID' });
+    const { questions } = await run({}, { more: { ...more, backupRecipient: recipient } });
+    expect(questions.asked).not.toContain(BACKUP);
+    expect(written().backup?.to).toEqual(['/mnt/backup']);
+  });
+
+  test('the user that the login succeeded with is written', async () => {
+    await run(
+      { 'Hosts:': ['10.0.0.11'] },
+      { probe: hosts({ '10.0.0.11': [{ kind: 'facts', facts: facts('10.0.0.11'), user: 'alice' }] }) },
+    );
+    expect(readFileSync(file(), 'utf8')).toContain('  ssh: { user: alice }');
+  });
+
   test('Escape leads to the question before, with its answer in place', async () => {
-    await run({ 'Hosts:': ['10.0.0.11', '10.0.0.12'], 'Name of': [back, 'one', 'two'], [SUMMARY]: [back] });
+    await run({ 'Hosts:': ['10.0.0.11', '10.0.0.12'], 'Name of': [back, 'one', 'two'], [BACKUP]: ['', back], [SUMMARY]: [back] });
     expect(written()).toMatchObject({ name: 'two', hosts: [{ address: '10.0.0.12' }] });
   });
 
@@ -219,7 +261,7 @@ describe('at a terminal', () => {
   test('flags answer their questions', async () => {
     const more = { host: ['10.0.0.11'], user: 'admin', identityFile: '~/key', name: 'a', flannel: 'host-gw' } as const;
     const { questions } = await run({}, { more });
-    expect(questions.asked).toEqual(['Is this the cluster that you want?']);
+    expect(questions.asked).toEqual([BACKUP, 'Is this the cluster that you want?']);
     expect(written()).toMatchObject({ name: 'a', network: { flannel: { backend: 'host-gw' } } });
   });
 
@@ -402,7 +444,7 @@ c ansible_host=10.0.0.12
 
   test('an inventory that is pasted keeps its control planes', async () => {
     await run({ 'Hosts:': ['[workers]\r10.0.0.11\r10.0.0.12\r[masters]\r10.0.0.13\r'] });
-    expect(written().hosts.map(({ roles }) => roles[0])).toEqual(['control-plane', 'worker', 'worker']);
+    expect(written().hosts.map(({ roles }) => roles[0])).toEqual(['worker', 'worker', 'control-plane']);
   });
 
   test('a host of a file keeps its key and its role when its name is corrected', async () => {

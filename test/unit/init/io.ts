@@ -74,7 +74,8 @@ export function person(answers: Answers): Person & { asked: string[]; offered: M
     unused: () => [...left].filter(([, list]) => list.length > 0).map(([question]) => question),
     async text({ message, default: fallback, value, check, typing, pasted }) {
       for (;;) {
-        const given = answer(message, value ?? fallback);
+        // Enter alone is an answer where an empty text is accepted.
+        const given = answer(message, value ?? fallback ?? (check !== undefined && check('') === undefined ? '' : undefined));
         // Only what is pasted has ends of lines in it.
         const text = typeof given === 'string' && given.includes('\r') ? pasted!(given) : given;
         if (typeof text === 'symbol') {
