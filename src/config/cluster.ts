@@ -1,4 +1,4 @@
-import type { ArtefactName } from './artefact-names.ts';
+import type { ArtefactName, VersionOverrides } from './artefact-names.ts';
 
 export const PROXY_MODES = ['iptables', 'nftables', 'ipvs'] as const;
 /** The default of `api.endpoint.noticeSeconds`. */
@@ -87,6 +87,8 @@ export interface ArtifactsConfig {
   source: ArtefactOrigin | { bundle: string };
   /** By name of the artefact; the others come from `source`. */
   overrides: Readonly<Partial<Record<ArtefactName, ArtefactOrigin>>>;
+  /** Versions that replace the defaults of the catalog. */
+  versions?: VersionOverrides | undefined;
   /** Whether Kubernetes' binaries, where they are downloaded, must have upstream's signature. */
   verifySignatures?: boolean;
 }

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { API_VERSION } from '../base/api-version.ts';
-import { ARTEFACT_NAMES } from './artefact-names.ts';
+import { ARTEFACT_NAMES, VERSIONED_ARTIFACTS } from './artefact-names.ts';
 import { NOTICE_SECONDS, PROXY_MODES } from './cluster.ts';
 import { COMPONENT_NAMES } from './component-names.ts';
 import * as fields from './fields.ts';
@@ -207,7 +207,9 @@ const s3 = z.strictObject({
 
 const spec = z.strictObject({
   kubernetes: z
-    .strictObject({ version: fields.version.default(DEFAULT_KUBERNETES_VERSION).describe('Kubernetes version, in full.') })
+    .strictObject({
+      version: fields.version.default(DEFAULT_KUBERNETES_VERSION).describe('Kubernetes version, in full: any patch of a supported minor.'),
+    })
     .prefault({})
     .describe('Which Kubernetes.'),
   ssh: ssh.prefault({}).describe('How to reach the hosts; a host can override each field.'),
@@ -258,6 +260,15 @@ const spec = z.strictObject({
         )
         .default({})
         .describe('Artefacts that come from elsewhere than the others, such as { containerd: { mirror: URL } }.'),
+      versions: z
+        .partialRecord(
+          z.enum(VERSIONED_ARTIFACTS),
+          fields.componentVersion.describe(`Version of one of ${VERSIONED_ARTIFACTS.join(', ')}.`),
+        )
+        .optional()
+        .describe(
+          'Versions to install instead of the defaults, such as { containerd: 2.4.4 }. Each must be in the range that Slipway supports.',
+        ),
       verifySignatures: z
         .boolean()
         .default(false)

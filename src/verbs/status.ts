@@ -13,7 +13,7 @@ import type { Answer } from '../checks/verify/index.ts';
 import { onceEach } from '../checks/verify/verify.ts';
 import { asFarAsKnown, declarations } from '../components/declare.ts';
 import { isNode } from '../components/topology.ts';
-import type { Host } from '../config/cluster.ts';
+import type { Cluster, Host } from '../config/cluster.ts';
 import type { Gathered } from '../engine/pipeline.ts';
 import { isPresent } from '../engine/state.ts';
 import type { Context } from '../phases/context/context.ts';
@@ -41,7 +41,7 @@ export interface ClusterStatus {
   /** As the cluster file has it. */
   kubernetes: string;
   /** What runs, and where the cluster can go from there; `supportEnds`: when upstream ends its support, ISO 8601. */
-  versions: Ways & { supportEnds: string | undefined };
+  versions: Ways & { supportEnds: string | undefined; overrides?: Cluster['artifacts']['versions'] };
   /** When the hosts were read, ISO 8601 in UTC. */
   time: string;
   /** Nothing is wrong; there may be warnings. */
@@ -263,7 +263,7 @@ export function everythingOf({ context }: Gathered<Context>, debts: readonly (De
     kind: 'Status',
     cluster: cluster.name,
     kubernetes: versions.kubernetes,
-    versions: { ...ways, supportEnds: supportEnds(ways.running[0] ?? versions.kubernetes) },
+    versions: { ...ways, supportEnds: supportEnds(ways.running[0] ?? versions.kubernetes), overrides: cluster.artifacts.versions },
     time: new Date(now).toISOString(),
     ...(cluster.backup ? { backups: backupStatus(context) } : {}),
     snapshots: localSnapshots(context).map(({ name, host, time, bytes }) => ({ name, host, time: new Date(time).toISOString(), bytes })),

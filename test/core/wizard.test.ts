@@ -35,6 +35,7 @@ test('slipway install asks its questions in a terminal, and ends with a running 
 
   await answer(/Hosts:/, address);
   await answer(/Name of the cluster:/, 'first');
+  await answer(/Off-host backup destination:/);
   await answer(/Is that its key\?/, 'y');
   await answer(/❯ Yes: write/);
   await answer(/of cluster first\?/, 'y');

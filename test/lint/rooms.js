@@ -67,6 +67,7 @@ export const packageRooms = {
   'age-encryption': 'backup',
   'reflect-metadata': 'pki',
   commander: 'cli',
+  'csv-parse': 'cli',
   '@inquirer/core': 'cli',
   inquirer: 'cli',
   listr2: 'cli',

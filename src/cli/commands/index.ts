@@ -58,7 +58,8 @@ export const commands: readonly CommandSpec[] = [
     options: [
       {
         flags: '--host <hosts>',
-        description: 'hosts: [name=][user@]address[:port], ranges such as 10.0.0.[11-14], or a file that names them',
+        description:
+          'hosts: [name=][user@]address[:port], ranges such as 10.0.0.[11-14], or a file (text, CSV, Ansible inventory, ssh_config)',
         many: true,
       },
       { flags: '--user <name>', description: 'who logs in' },
@@ -79,6 +80,9 @@ export const commands: readonly CommandSpec[] = [
       { flags: '--pod-cidr <cidr>', description: 'the network of pods' },
       { flags: '--service-cidr <cidr>', description: 'the network of services' },
       { flags: '--metrics-server', description: 'install metrics-server' },
+      { flags: '--backup-to <destination>', description: 'off-host backups: a directory on the hosts, or https://SERVER/BUCKET' },
+      { flags: '--backup-recipient <key>', description: 'the age public key that backups are encrypted with' },
+      { flags: '--backup-credentials <file>', description: 'the file with the access key of the bucket' },
       { flags: '--no-connect', description: 'do not look at the hosts' },
       { flags: '--force', description: 'overwrite a file that is there', default: false },
       { flags: '-y, --yes', description: 'take every proposal, ask nothing', default: false },

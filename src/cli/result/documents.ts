@@ -163,6 +163,7 @@ export const documents = {
       next: text.optional().describe('What slipway upgrade takes it to.'),
       back: text.optional().describe('What slipway upgrade --rollback takes it to.'),
       supportEnds: text.optional().describe('When upstream ends its support.'),
+      overrides: z.record(text, text).optional().describe('spec.artifacts.versions of the cluster file.'),
     }),
     time: when('When the hosts were read'),
     ok: z.boolean().describe('Nothing is wrong. There may be warnings.'),

@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { componentVersions } from '../../artifacts/catalogue.ts';
+import { clusterVersions } from '../../artifacts/catalogue.ts';
 import type { Store } from '../../artifacts/store.ts';
 import type { Architecture, LockedArtefact } from '../../artifacts/types.ts';
 import type { Shell } from '../../base/quote.ts';
@@ -127,7 +127,7 @@ export async function gather(options: GatherOptions): Promise<Gathered<Context>>
   const planned = unread.size === 0 ? limit : all.map(([name]) => name).filter((name) => limit?.includes(name) ?? true);
   const facts = byFinalName((reading) => reading.facts);
   const states = byFinalName((reading) => reading.state);
-  const listed = componentVersions(cluster.kubernetes.version);
+  const listed = clusterVersions(cluster);
   const versions = { ...listed, etcd: noOlderThan(listed.etcd, options.restoredEtcd) };
   const found = { cluster: normalised.cluster, states, versions };
   const context: Context = {

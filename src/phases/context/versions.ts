@@ -1,5 +1,5 @@
 import semver from 'semver';
-import { componentVersions, filesOf, kubernetesVersions, type ComponentVersions } from '../../artifacts/catalogue.ts';
+import { atKubernetes, clusterVersions, filesOf, isSupportedKubernetes, type ComponentVersions } from '../../artifacts/catalogue.ts';
 import type { Architecture, Artefact } from '../../artifacts/types.ts';
 import { once } from '../../base/once.ts';
 import { artefactsOf } from '../../components/declare.ts';
@@ -51,14 +51,17 @@ export function wantedVersions({ versions, ...observed }: Versions): HostVersion
 export function keepingVersions(context: Context): Context {
   const { versions: wanted, ...observed } = context;
   const all = oldestServer(observed) ?? oldest(observed, 'kubelet') ?? wanted.kubernetes;
-  const versions = inCatalogue(all, wanted);
+  // For an unsupported version, see refuseUnknownVersions.
+  const versionsAt = (version: string, otherwise: ComponentVersions): ComponentVersions =>
+    isSupportedKubernetes(version) ? clusterVersions(atKubernetes(context.cluster, version)) : otherwise;
+  const versions = versionsAt(all, wanted);
   const hostVersions = eachHost(observed, (host): ComponentVersions => {
     const runs = runningOn(observed, host.name).versions;
-    const server = inCatalogue(runs['kube-apiserver'] ?? all, versions);
+    const server = versionsAt(runs['kube-apiserver'] ?? all, versions);
     const etcd = etcdFor(observed, host, runs.etcd ?? server.etcd);
     // Services of the cluster are the same everywhere.
     const { coredns, metricsServer } = versions;
-    return { ...inCatalogue(runs.kubelet ?? all, versions), kubernetes: server.kubernetes, etcd, coredns, metricsServer };
+    return { ...versionsAt(runs.kubelet ?? all, versions), kubernetes: server.kubernetes, etcd, coredns, metricsServer };
   });
   return { ...context, versions, hostVersions };
 }
@@ -84,18 +87,14 @@ function etcdFor(observed: Observed, host: Host, wanted: string): string {
 export const noOlderThan = (wanted: string, least: string | undefined): string =>
   least !== undefined && semver.gt(least, wanted) ? least : wanted;
 
-/** What the catalogue does not know is nobody's wish: see refuseUnknownVersions. */
-const inCatalogue = (version: string, otherwise: ComponentVersions): ComponentVersions =>
-  kubernetesVersions.includes(version) ? componentVersions(version) : otherwise;
-
 /** Everything that hosts of a cluster may have while it goes from one version to another; each once. */
 export function artefactsInPlay({ versions: wanted, ...observed }: Versions, architectures: readonly Architecture[]): Artefact[] {
   const { cluster } = observed;
   const running = (['kube-apiserver', 'kubelet'] as const).flatMap((daemon) => versionsOf(observed, daemon).map(({ version }) => version));
-  const versions = new Set([cluster.kubernetes.version, ...running.filter((version) => kubernetesVersions.includes(version))]);
+  const versions = new Set([cluster.kubernetes.version, ...running.filter(isSupportedKubernetes)]);
   const etcds = [wanted.etcd, ...versionsOf(observed, 'etcd').map(({ version }) => version)];
   const all = architectures.flatMap((arch) => [
-    ...[...versions].flatMap((version) => artefactsOf({ ...cluster, kubernetes: { ...cluster.kubernetes, version } }, arch)),
+    ...[...versions].flatMap((version) => artefactsOf(atKubernetes(cluster, version), arch)),
     ...etcds.map((version) => ({ name: 'etcd', version, arch, files: filesOf('etcd') })),
   ]);
   return [...new Map(all.map((artefact) => [`${artefact.name} ${artefact.version} ${artefact.arch}`, artefact])).values()];
