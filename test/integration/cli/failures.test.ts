@@ -24,7 +24,7 @@ const one =
 const at = (address: string, ssh = ''): string => one.replace('127.0.0.1', address).replace('ssh: { SSH }', `ssh: { user: root${ssh} }`);
 const adding = (lines: string): string => `${one}${lines}`;
 const plan = (cluster: string): string =>
-  JSON.stringify({ apiVersion: 'slipway.dev/v1', kind: 'Plan', cluster, digest: digestOf([]), steps: [] });
+  JSON.stringify({ apiVersion: 'slipway.dev/v1', kind: 'Plan', cluster, digest: digestOf([]), limit: [], skipPhase: [], steps: [] });
 
 const failures: Readonly<Record<string, Failure>> = {
   'no cluster file': { run: 'plan -f DIR/missing.yaml' },
