@@ -200,6 +200,15 @@ export interface Desired {
   change?: string;
   /** What those who use the cluster notice of a change. */
   effect?: string;
+  /** What it deletes for good. A plan lists these in a section of their own. */
+  deletes?: readonly Deletion[];
+}
+
+export interface Deletion {
+  /** `Namespace shop, with everything in it` */
+  what: string;
+  /** The host that stores it; absent for an object of the Kubernetes API. */
+  host?: string;
 }
 
 export const LANES = ['main', 'delivery', 'packages', 'images', 'api', 'controllers', 'reloads', 'rollout'] as const;
@@ -226,3 +235,6 @@ export function waiting<D extends Desired>(step: D, { needs = [], after = [] }: 
     ...(after.length > 0 ? { after: [...(step.after ?? []), ...after] } : {}),
   };
 }
+
+/** The field `deletes` of a step, which is absent when there is nothing to list. */
+export const deleting = (deletes: readonly Deletion[]): Pick<Desired, 'deletes'> => (deletes.length === 0 ? {} : { deletes });

@@ -29,5 +29,5 @@ export async function plan(open: OpenCluster, options: Wanted): Promise<Planned>
   return { plan: made, diffs, document: planDocument(made, { cluster: open.cluster.name, diffs, scope: scopeOf(open, options) }) };
 }
 
-const scopeOf = ({ cluster, limit = [] }: OpenCluster, { skipPhase = [] }: PlanningOptions): PlanScope =>
-  planScope(cluster, { limit, skipPhase });
+const scopeOf = ({ cluster, limit = [] }: OpenCluster, { skipPhase = [], deleteData = false }: PlanningOptions): PlanScope =>
+  planScope(cluster, { limit, skipPhase, deleteData });

@@ -10,10 +10,11 @@ import type { PlanDocument } from './plan-schema.ts';
 export interface PlanScope {
   limit: readonly string[];
   skipPhase: readonly string[];
+  deleteData?: boolean;
 }
 
-export function planScope(cluster: Cluster, { limit, skipPhase }: PlanScope): PlanScope {
-  return { limit: limitTo(cluster, limit) ?? [], skipPhase: [...new Set(skipPhase)].sort() };
+export function planScope(cluster: Cluster, { limit, skipPhase, deleteData }: PlanScope): PlanScope {
+  return { limit: limitTo(cluster, limit) ?? [], skipPhase: [...new Set(skipPhase)].sort(), ...(deleteData && { deleteData }) };
 }
 
 /** What is written as plan-schema.ts describes it. Its steps are the plan's own, not copies. */
@@ -30,6 +31,7 @@ export function planDocument(plan: Plan, { cluster, diffs, scope }: { cluster: s
     digest: plan.digest,
     limit: [...scope.limit],
     skipPhase: [...scope.skipPhase],
+    ...(scope.deleteData && { deleteData: true }),
     steps: plan.steps.map((one) => (diffs[one.id] === undefined ? one : { ...one, diff: diffs[one.id]! })),
   };
 }

@@ -170,6 +170,15 @@ const step = z
         'Steps with the same one are one script on their host, and are put back together when the last of them finds that it does not serve.',
       ),
     effect: z.string().exactOptional().describe('What those who use the cluster notice of a change.'),
+    deletes: z
+      .array(
+        z.strictObject({
+          what: z.string().describe('The object or data, as a person reads it.'),
+          host: z.string().exactOptional().describe('Name of the host that stores it. Absent for an object of the Kubernetes API.'),
+        }),
+      )
+      .exactOptional()
+      .describe('What the step deletes for good.'),
     preview: z
       .string()
       .exactOptional()
@@ -205,6 +214,7 @@ export const planSchema = z
       .describe('sha256 over the steps: equal plans have equal digests. apply FILE refuses when the plan has become another one.'),
     limit: z.array(z.string()).describe('Hosts that --limit named; empty: none. apply FILE needs the same ones.'),
     skipPhase: z.array(z.string()).describe('Phases that --skip-phase left out. apply FILE needs the same ones.'),
+    deleteData: z.literal(true).exactOptional().describe('Present when the plan was made with --delete-data. apply FILE needs it too.'),
     steps: z.array(step).describe('Every step, phase by phase. Empty when nothing is to be done.'),
   })
   .describe('What slipway plan prints with -o json or -o yaml and saves with --out: what apply would do to which host, and why.');

@@ -40,6 +40,7 @@ const document = z.object({
   steps: z.array(z.looseObject({}), 'it has no steps'),
   limit: z.array(z.string(), 'it has no limit'),
   skipPhase: z.array(z.string(), 'it has no skipPhase'),
+  deleteData: z.boolean().exactOptional(),
 });
 
 /** Reads what `plan --out` wrote. Throws PLAN_UNREADABLE (usage). */
@@ -114,8 +115,12 @@ function differences(then: readonly SavedStep[], now: readonly Step[]): string |
   return [...lines.slice(0, TOLD), ...(lines.length > TOLD ? [`and ${lines.length - TOLD} more`] : [])].join('\n') || undefined;
 }
 
-function flagsOf({ limit, skipPhase }: PlanScope): string {
-  const flags = [...(limit.length > 0 ? [`--limit ${limit.join(',')}`] : []), ...skipPhase.map((id) => `--skip-phase ${id}`)];
+function flagsOf({ limit, skipPhase, deleteData }: PlanScope): string {
+  const flags = [
+    ...(limit.length > 0 ? [`--limit ${limit.join(',')}`] : []),
+    ...skipPhase.map((id) => `--skip-phase ${id}`),
+    ...(deleteData ? ['--delete-data'] : []),
+  ];
   return flags.length === 0 ? '' : `with ${flags.join(' ')}`;
 }
 

@@ -22,6 +22,8 @@ export interface GlobalOptions {
   skipUnreachable: boolean;
   /** See Context.outageAccepted. */
   acceptOutage: boolean;
+  /** See Context.deleteData. */
+  deleteData: boolean;
 }
 
 /** A flag's value as a whole number above zero. Throws OPTION_INVALID (usage). */
@@ -74,6 +76,7 @@ export function globalOptions(given: Readonly<Record<string, unknown>>): GlobalO
     limit: (given['limit'] as string[] | undefined) ?? [],
     skipUnreachable: given['skipUnreachable'] === true,
     acceptOutage: given['acceptOutage'] === true,
+    deleteData: given['deleteData'] === true,
   };
   if (options.events === '-' && options.output !== 'text') {
     throw new SlipwayError(`--events - and -o ${options.output} both want standard output`, {

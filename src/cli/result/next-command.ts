@@ -2,12 +2,12 @@ import { quote } from '../../base/quote.ts';
 import type { GlobalOptions } from '../commands/options.ts';
 
 type Scope = Pick<GlobalOptions, 'file'> &
-  Partial<Pick<GlobalOptions, 'limit' | 'skipPhase' | 'skipCheck' | 'skipUnreachable' | 'acceptOutage'>>;
+  Partial<Pick<GlobalOptions, 'limit' | 'skipPhase' | 'skipCheck' | 'skipUnreachable' | 'acceptOutage' | 'deleteData'>>;
 
 /** A command to be pasted, for this cluster and this part of it, and no other. `words`: those behind `slipway`. */
 export function nextCommand(
   words: readonly string[],
-  { file, limit = [], skipPhase = [], skipCheck = [], skipUnreachable, acceptOutage }: Scope,
+  { file, limit = [], skipPhase = [], skipCheck = [], skipUnreachable, acceptOutage, deleteData }: Scope,
 ): string {
   return [
     ...['slipway', ...words],
@@ -17,6 +17,7 @@ export function nextCommand(
     ...skipCheck.flatMap((check) => ['--skip-check', check]),
     ...(skipUnreachable ? ['--skip-unreachable'] : []),
     ...(acceptOutage ? ['--accept-outage'] : []),
+    ...(deleteData ? ['--delete-data'] : []),
   ]
     .map(quote)
     .join(' ');

@@ -35,6 +35,7 @@ export function planText(plan: Plan, { paint, details, diffs = {}, next }: PlanT
     ),
     ...(details ? [] : changeLines(plan, { paint, diffs })),
     ...turnLines(plan, paint),
+    ...deletionLines(plan, paint),
     '',
     ...(details ? [] : [paint('dim', '-v names every step.')]),
     ...(next === undefined ? [] : [`${paint('cyan', 'next:')} ${next}`]),
@@ -94,6 +95,19 @@ function turnLines(plan: Plan, paint: Paint): string[] {
       return `  ${[`${kind}: ${order}`, ...effects].join('; ')}`;
     }),
   ];
+}
+
+/** Never shortened, and last, so that it is on the screen when the user is asked to confirm. */
+function deletionLines({ steps }: Plan, paint: Paint): string[] {
+  const deletions = groupBy(
+    steps.flatMap(({ deletes = [] }) => deletes),
+    ({ what }) => what,
+  );
+  const lines = [...deletions].map(([what, same]) => {
+    const hosts = same.flatMap(({ host }) => host ?? []);
+    return `  ${paint('red', '-')} ${hosts.length === 0 ? what : `${several(hosts)}: ${what}`}`;
+  });
+  return lines.length === 0 ? [] : ['', paint('bold', 'This plan deletes:'), ...lines];
 }
 
 function diffLines(diff: string | undefined, paint: Paint): string[] {

@@ -62,6 +62,19 @@ describe('a plan begins with what it comes to', () => {
   });
 });
 
+test.each([false, true])('a plan lists its deletions in a section of their own (details: %s)', (details) => {
+  const plan = samplePlan();
+  const deletes = [
+    { what: 'Namespace shop, with everything in it' },
+    { what: 'etcd data', host: 'cp-1' },
+    { what: 'etcd data', host: 'cp-2' },
+  ];
+  expect(text({ ...plan, steps: [{ ...plan.steps[0]!, deletes }] }, details)).toContain(
+    '\n\nThis plan deletes:\n  - Namespace shop, with everything in it\n  - cp-1 and cp-2: etcd data\n\n',
+  );
+  expect(text(plan, details)).not.toContain('This plan deletes');
+});
+
 describe('how long a plan takes', () => {
   const plan = makePlan(apply, contextOf(), {});
 
