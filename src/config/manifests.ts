@@ -1,6 +1,7 @@
-import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments, type Scalar, visit } from 'yaml';
+import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, type Scalar, visit } from 'yaml';
 import { messageOf, SlipwayError, SlipwayErrors, type Where } from '../base/errors.ts';
 import { show, valueAt } from './issues.ts';
+import { boundedDocuments, enforceDocumentLimits, enforceLimit, expandedSize } from './manifest-limits.ts';
 
 /** What tells an object from every other one. */
 export interface ManifestObject {
@@ -17,6 +18,19 @@ export interface WrittenObject {
   metadata: { name: string; namespace?: string };
 }
 
+/** An object of the files. Its content is kept as JSON, which takes a fraction of the memory of the parsed value. */
+export interface ManifestEntry {
+  object: ManifestObject;
+  json: string;
+}
+
+/** A YAML document, by its offsets in `Manifests.text`. */
+interface ManifestDocument {
+  start: number;
+  end: number;
+  entries: readonly ManifestEntry[];
+}
+
 /** What spec.addons.manifests comes to. */
 export interface Manifests {
   /** All files, one after the other, as kubectl reads them. May hold secrets: it is in no plan and in no log. */
@@ -25,8 +39,13 @@ export interface Manifests {
   /** Those that stay until somebody deletes them: all but Jobs with `ttlSecondsAfterFinished`, which the cluster deletes itself. */
   lasting: readonly ManifestObject[];
   /** The objects in full. Their values are as secret as the text. */
-  written: readonly WrittenObject[];
+  entries: readonly ManifestEntry[];
+  documents: readonly ManifestDocument[];
+  /** Paths of the files that have at least one object. */
+  sources: ReadonlySet<string>;
 }
+
+export const contentOf = ({ json }: ManifestEntry): WrittenObject => JSON.parse(json) as WrittenObject;
 
 export interface ManifestFile {
   path: string;
@@ -35,34 +54,77 @@ export interface ManifestFile {
 
 /**
  * Reads no further than to the names of the objects and the types of Secrets' values: the rest is for the API server to judge. Throws
- * SlipwayErrors MANIFEST_INVALID (usage) with the position of everything that is wrong.
+ * SlipwayErrors MANIFEST_INVALID (usage) with the position of everything that is wrong, and MANIFEST_TOO_LARGE (usage).
  */
-export function parseManifests(files: readonly ManifestFile[]): Manifests {
-  const found = files.flatMap(objectsIn);
-  const errors = found.flatMap((entry) => ('message' in entry ? [entry] : []));
-  const objects = found.flatMap((entry) => ('object' in entry ? [entry] : []));
-  const first = new Map<string, Where>();
-  for (const { object, where } of objects) {
-    const key = identityOf(object);
-    const before = first.get(key);
-    if (before)
-      errors.push({
-        where,
-        message: `${nameOf(object)} stands in ${before.file}:${before.line} already`,
-        hint: 'Keep one of the two.',
-      });
-    else first.set(key, where);
-  }
-  if (errors.length > 0) throw invalid(errors);
-  const written = objects.map(({ value }) => withoutStringData(value));
-  const again = objects.flatMap((entry, i) => (entry.bare ? marked(entry) : written[i] === entry.value ? [] : JSON.stringify(written[i])));
-  return {
+export function parseManifests(given: readonly ManifestFile[]): Manifests {
+  const files = given.map(({ path, text }) => ({ path, text: text.replace(/^\uFEFF/, '') }));
+  const read = readDocuments(files);
+  const found = read.flat().flatMap(({ objects }) => objects);
+  let text = '';
+  const documents: ManifestDocument[] = [];
+  const append = (part: string, within: readonly Pick<ReadDocument, 'start' | 'end' | 'objects'>[]): void => {
     // Every file begins with a separator: kubectl takes a stream that begins with { for nothing but JSON.
-    text: [...files.map(({ text }) => text.replace(/^\uFEFF/, '').trimEnd()), ...again].map((text) => `---\n${text}\n`).join(''),
-    objects: objects.map(({ object }) => object),
-    lasting: objects.filter(({ expires }) => !expires).map(({ object }) => object),
-    written,
+    const offset = (text += '---\n').length;
+    for (const { start, end, objects } of within)
+      documents.push({ start: offset + start, end: offset + Math.min(end, part.length), entries: objects.map(({ entry }) => entry) });
+    text += `${part}\n`;
   };
+  files.forEach((file, i) => append(file.text.trimEnd(), read[i]!));
+  for (const one of found) if (one.again !== undefined) append(one.again, [{ start: 0, end: one.again.length, objects: [one] }]);
+  return {
+    text,
+    objects: found.map(({ entry }) => entry.object),
+    lasting: found.filter(({ expires }) => !expires).map(({ entry }) => entry.object),
+    entries: found.map(({ entry }) => entry),
+    documents,
+    sources: new Set(found.map(({ where }) => where.file!)),
+  };
+}
+
+/** The text with some objects replaced. Documents without such an object stay exactly as they were written. */
+export function textWith({ text, documents }: Manifests, replacements: ReadonlyMap<ManifestEntry, WrittenObject>): string {
+  const jsonOf = (entry: ManifestEntry): string => (replacements.has(entry) ? JSON.stringify(replacements.get(entry)) : entry.json);
+  let [result, copied] = ['', 0];
+  for (const { start, end, entries } of documents) {
+    if (!entries.some((entry) => replacements.has(entry))) continue;
+    result += `${text.slice(copied, start)}${entries.map(jsonOf).join('\n---\n')}\n`;
+    copied = end;
+  }
+  return result + text.slice(copied);
+}
+
+/** Reading stops at this many problems: the input is then probably no manifest at all. */
+const MAX_FAULTS = 100;
+
+/** The documents of each file. */
+function readDocuments(files: readonly ManifestFile[]): ReadDocument[][] {
+  enforceDocumentLimits(files);
+  const faults: Fault[] = [];
+  const first = new Map<string, Where>();
+  let bytes = 0;
+  const read = files.map((file) => {
+    const documents: ReadDocument[] = [];
+    for (const document of documentsIn(file)) {
+      documents.push(document);
+      faults.push(...document.faults.slice(0, MAX_FAULTS));
+      enforceLimit('bytes', (bytes += document.size), () => ({ file: file.path }));
+      for (const { entry, where } of document.objects) {
+        const key = identityOf(entry.object);
+        const before = first.get(key);
+        if (before)
+          faults.push({
+            where,
+            message: `${nameOf(entry.object)} stands in ${before.file}:${before.line} already`,
+            hint: 'Keep one of the two.',
+          });
+        else enforceLimit('objects', first.set(key, where).size, () => where);
+      }
+      if (faults.length > MAX_FAULTS) throw invalid(faults);
+    }
+    return documents;
+  });
+  if (faults.length > 0) throw invalid(faults);
+  return read;
 }
 
 /** In lower case, and equal for the same kind in whatever version of its API it is written: kubectl finds a Namespace also as `namespace`. */
@@ -86,7 +148,7 @@ export function nameOf({ kind, namespace, name }: ManifestObject): string {
  * An object without a field of its own does not tell who made it: it gets one, so that it may be deleted when it leaves the files. All of it is said
  * again, also `spec: {}`: what the same manager leaves out the second time is taken away.
  */
-function marked({ object: { apiVersion, kind, ...names }, value: { kind: _, metadata, ...rest } }: Found): string {
+function marked({ apiVersion, kind, ...names }: ManifestObject, { kind: _, metadata, ...rest }: WrittenObject): string {
   const annotations = { 'slipway.dev/made-from': 'spec.addons.manifests' };
   return JSON.stringify({ apiVersion, kind, metadata: { ...names, ...metadata, annotations }, ...rest });
 }
@@ -116,55 +178,65 @@ interface Fault {
 
 interface Found {
   where: Where;
-  object: ManifestObject;
-  value: WrittenObject;
-  /** Nothing is written of it but what it is called. */
-  bare: boolean;
+  entry: ManifestEntry;
+  /** A second form of the object that is applied after the files: see `marked` and `withoutStringData`. */
+  again: string | undefined;
   expires: boolean;
 }
 
-function objectsIn({ path, text }: ManifestFile): (Fault | Found)[] {
+interface ReadDocument {
+  /** Offsets of its content in the file. */
+  start: number;
+  end: number;
+  /** With its aliases expanded. */
+  size: number;
+  objects: readonly Found[];
+  faults: readonly Fault[];
+}
+
+function* documentsIn({ path, text }: ManifestFile): Generator<ReadDocument> {
   const lineCounter = new LineCounter();
   const at = (offset: number): Where => {
     const { line, col } = lineCounter.linePos(offset);
     return { file: path, line: Math.max(1, line), column: Math.max(1, col) };
   };
   // YAML 1.1, as kubectl reads it: a name such as `on` is no text there, and of a key that stands twice the last counts.
-  const documents = parseAllDocuments(text, {
-    lineCounter,
-    merge: true,
-    uniqueKeys: false,
-    version: '1.1',
-    prettyErrors: false,
-    logLevel: 'error',
-  });
-  return [...documents].flatMap((document): (Fault | Found)[] => {
-    const [error] = document.errors;
-    if (error) return [unreadable(error, at(error.pos[0]))];
-    if (document.contents === null) return [];
-    const where = at(document.contents.range[0]);
-    let value: unknown;
-    try {
-      value = plain(document);
-    } catch (cause) {
-      return [unreadable(cause, where)];
-    }
-    if (value === null || value === undefined) return [];
-    const objects = objectsOf(value);
-    // kubectl would drop the first of two objects without a word, and we would delete it.
-    if ([[], ...objects.map((one) => one.path)].some((way) => valuesOf(nodeIn(document, way), 'kind').length > 1))
-      return [
-        {
-          where,
-          message: 'the object has more than one kind',
-          hint: 'Put a line of --- between two objects, or a dash before each item of a list.',
-        },
-      ];
-    return objects.flatMap((one) => [
-      identify(one.value, where),
-      ...mistypedIn(one, document).map(({ offset, ...fault }) => ({ ...fault, where: offset === undefined ? where : at(offset) })),
-    ]);
-  });
+  const options = { merge: true, uniqueKeys: false, version: '1.1', logLevel: 'error' } as const;
+  for (const document of boundedDocuments(text, { options, lineCounter, at })) yield readDocument(document, at);
+}
+
+function readDocument(document: Document.Parsed, at: (offset: number) => Where): ReadDocument {
+  const [start, end] = document.contents?.range ?? [0, 0];
+  const where = at(start);
+  const without = (...faults: Fault[]): ReadDocument => ({ start, end, size: 0, objects: [], faults });
+  const [error] = document.errors;
+  if (error) return without(unreadable(error, at(error.pos[0])));
+  let value: unknown;
+  try {
+    value = plain(document);
+  } catch (cause) {
+    return without(unreadable(cause, where));
+  }
+  if (value === null || value === undefined) return without();
+  const size = expandedSize(value, () => where);
+  const placed = objectsOf(value);
+  // kubectl would drop the first of two objects without a word, and we would delete it.
+  if ([[], ...placed.map((one) => one.path)].some((way) => valuesOf(nodeIn(document, way), 'kind').length > 1))
+    return without({
+      where,
+      message: 'the object has more than one kind',
+      hint: 'Put a line of --- between two objects, or a dash before each item of a list.',
+    });
+  const [objects, faults]: [Found[], Fault[]] = [[], []];
+  for (const one of placed) {
+    const mistyped = mistypedIn(one, document);
+    for (const { offset, ...fault } of mistyped) faults.push({ ...fault, where: offset === undefined ? where : at(offset) });
+    if (mistyped.length > 0) continue;
+    const identified = identify(one.value, where);
+    if ('entry' in identified) objects.push(identified);
+    else faults.push(identified);
+  }
+  return { start, end, size, objects, faults };
 }
 
 /** Without what the parser quotes: a password that begins with * | > or ! is what it stumbles over. */
@@ -233,6 +305,7 @@ function mistypedIn({ value, path }: Placed, document: Document.Parsed): { messa
     if (typeof entries !== 'object' || Array.isArray(entries)) return fault([field], 'mapping', 'Write it as NAME: VALUE.');
     return Object.entries(entries)
       .filter(([, entry]) => !isText(entry))
+      .slice(0, MAX_FAULTS)
       .map(([key]) => fault([field, key], 'text', 'Put it in quotes.'));
   });
 }
@@ -267,19 +340,23 @@ function identify(value: unknown, where: Where): Fault | Found {
   const { name: ___, namespace: ____, ...labels } = metadata as Record<string, unknown>;
   const isWritten = (field: unknown): boolean =>
     typeof field === 'object' && field !== null ? Object.keys(field).length > 0 : field !== undefined && field !== null;
+  const object = { apiVersion, kind, ...(namespace === undefined ? {} : { namespace }), name };
+  const written = withoutStringData(value as WrittenObject);
+  const json = JSON.stringify(written);
+  const isBare = ![...Object.values(fields), ...Object.values(labels)].some(isWritten);
   return {
     where,
-    object: { apiVersion, kind, ...(namespace === undefined ? {} : { namespace }), name },
-    value: value as WrittenObject,
-    bare: ![...Object.values(fields), ...Object.values(labels)].some(isWritten),
+    entry: { object, json },
+    again: isBare ? marked(object, value as WrittenObject) : written === value ? undefined : json,
     expires: kindOf({ apiVersion, kind }) === 'job.batch' && isWritten(valueAt(value, ['spec', 'ttlSecondsAfterFinished'])),
   };
 }
 
 function invalid(faults: readonly Fault[]): SlipwayError {
-  const errors = faults.map(
-    ({ message, where, hint }) => new SlipwayError(message, { code: 'MANIFEST_INVALID', category: 'usage', where, hint }),
-  );
+  const errors = faults
+    .slice(0, MAX_FAULTS)
+    .map(({ message, where, hint }) => new SlipwayError(message, { code: 'MANIFEST_INVALID', category: 'usage', where, hint }));
   if (errors.length === 1) return errors[0]!;
-  return new SlipwayErrors(`spec.addons.manifests has ${errors.length} problems`, { code: 'MANIFEST_INVALID', category: 'usage' }, errors);
+  const amount = faults.length > MAX_FAULTS ? `more than ${MAX_FAULTS}` : faults.length;
+  return new SlipwayErrors(`spec.addons.manifests has ${amount} problems`, { code: 'MANIFEST_INVALID', category: 'usage' }, errors);
 }

@@ -26,12 +26,25 @@ const OBJECTS = `${JSON_TEMPLATE}{{range .items}}{{$object := printf "%s/%s/%s" 
 /** Whether the object in the template's dot was made by applying the user's own manifests: nobody writes that who may not write the object itself. */
 export const IF_MADE = `{{$made := false}}{{range .metadata.managedFields}}{{if and (eq .manager "${MANIFESTS_RECORD}") (eq .operation "Apply")}}{{$made = true}}{{end}}{{end}}{{if $made}}`;
 
-const USER_OBJECTS = `${JSON_TEMPLATE}{{range .items}}{{$object := printf "%s/%s/%s" .kind (or (index .metadata "namespace") "") .metadata.name}}{{$line := printf "object %s %s %s/%s" .apiVersion .kind (or (index .metadata "namespace") "") .metadata.name}}{{$line}}{{"\\n"}}{{if not (index .metadata "namespace")}}unscoped {{.apiVersion}} {{.kind}}{{"\\n"}}{{end}}${IF_MADE}made {{$line}}{{"\\n"}}{{end}}{{$byHand := false}}{{range .metadata.managedFields}}{{if eq (printf "%.7s" .manager) "kubectl"}}{{$byHand = true}}{{end}}{{end}}{{if $byHand}}${OWNERS}{{end}}{{end}}`;
+/** The annotation with the digests of an object's fields as they were last applied, and the length of each digest. */
+export const FIELD_DIGESTS = 'slipway.dev/field-digests';
+export const DIGEST_LENGTH = 6;
+
+/** Sets $shared: whether a manager other than Slipway owns fields outside the status. */
+const SHARED = `{{$shared := false}}{{range .metadata.managedFields}}{{if and (ne (printf "%.8s" .manager) "slipway-") (ne (or (index . "subresource") "") "status")}}{{$shared = true}}{{end}}{{end}}`;
+
+/** Only shared objects need the digest of each field. For the others the first one, of the whole object, is enough. */
+const DIGESTS = `{{with .metadata.annotations}}{{with index . "${FIELD_DIGESTS}"}}digests {{if $shared}}{{urlquery .}}{{else}}{{urlquery . | printf "%.${DIGEST_LENGTH}s"}}{{end}} {{$line}}{{"\\n"}}{{end}}{{end}}`;
+
+const DELETES_CLAIMS = `{{if and (eq .apiVersion "apps/v1") (eq .kind "StatefulSet")}}{{with .spec.persistentVolumeClaimRetentionPolicy}}{{if eq (or .whenDeleted "") "Delete"}}deletes-claims {{$line}}{{"\\n"}}{{end}}{{end}}{{end}}`;
+
+const USER_OBJECTS = `${JSON_TEMPLATE}{{range .items}}{{$object := printf "%s/%s/%s" .kind (or (index .metadata "namespace") "") .metadata.name}}{{$line := printf "object %s %s %s/%s" .apiVersion .kind (or (index .metadata "namespace") "") .metadata.name}}{{$line}}{{"\\n"}}{{if not (index .metadata "namespace")}}unscoped {{.apiVersion}} {{.kind}}{{"\\n"}}{{end}}${IF_MADE}made {{$line}}{{"\\n"}}{{end}}${DELETES_CLAIMS}${SHARED}${DIGESTS}{{if $shared}}${OWNERS}{{end}}{{end}}`;
 
 /**
  * Prints what of ours is in the cluster: `Kind/namespace/name` of every object with our label, who has set its fields (but for Secrets), and `applied NAME DIGEST` for every
  * manifest as it was last applied. Of the user's own manifests: `manifests DIGEST`, every object that was applied as one line of JSON, and
- * `object VERSION KIND NAMESPACE/NAME` (without the namespace `default`) for each of them that is there, again with `made` before it where we have made it, and who has set its fields where one of them used kubectl.
+ * `object VERSION KIND NAMESPACE/NAME` (without the namespace `default`) for each of them that is there, again with `made` before it where we have made it, with `deletes-claims`
+ * before it for a StatefulSet that does, with `digests VALUE` before it for its FIELD_DIGESTS, and the owners of its fields if Slipway is not the only one.
  */
 export const OBJECTS_PROBE = {
   name: 'objects',
@@ -69,6 +82,10 @@ export interface AppliedObjects {
   present: ReadonlySet<string>;
   /** Of those, what was made by applying them. */
   made: ReadonlySet<string>;
+  /** Of those, the StatefulSets whose PersistentVolumeClaims are deleted with them. */
+  deletingClaims: ReadonlySet<string>;
+  /** Of those, the annotation FIELD_DIGESTS. */
+  fieldDigests: ReadonlyMap<string, string>;
   /** Of their kinds, those that belong to no namespace. */
   unscoped: readonly { apiVersion: string; kind: string }[];
 }
@@ -85,6 +102,8 @@ export const appliedObjects = once(({ probes }: Pick<HostState, 'probes'>): Appl
     recorded: lines.filter((line) => line.startsWith('{')),
     present: new Set(after('object')),
     made: new Set(after('made object')),
+    deletingClaims: new Set(after('deletes-claims object')),
+    fieldDigests: new Map(after('digests').map((line) => line.split(' object ', 2).reverse() as [string, string])),
     unscoped: after('unscoped')
       .map((line) => line.split(' '))
       .map(([apiVersion = '', kind = '']) => ({ apiVersion, kind })),

@@ -1,5 +1,7 @@
 import * as z from 'zod';
+import { groupBy } from '../../base/group.ts';
 import { parseJson } from '../../base/json.ts';
+import { once } from '../../base/once.ts';
 import { list } from '../../base/words.ts';
 import type { WrittenObject } from '../../config/manifests.ts';
 import type { AppliedObjects, OwnedFields, Owner } from '../../view/objects.ts';
@@ -27,7 +29,7 @@ interface Applied {
  */
 export function editsOf({ owners }: Pick<AppliedObjects, 'owners'>, { objects, unchanged }: Applied): Edit[] {
   return objects.flatMap((object): Edit[] => {
-    const own = owners.filter((owner) => sameKey(owner.object) === sameKey(keyOf(object)));
+    const own = ownersOf(owners, { ...object.metadata, kind: object.kind });
     const [ours, others] = [own.filter(isOurs), own.filter((owner) => !isOurs(owner))];
     if (own.length === 0) return [];
     const { apiVersion: _, kind, metadata, ...rest } = object as WrittenObject & { apiVersion: string };
@@ -50,6 +52,14 @@ export function editsOf({ owners }: Pick<AppliedObjects, 'owners'>, { objects, u
   });
 }
 
+const byObject = once((owners: readonly Owner[]) => groupBy(owners, ({ object }) => sameKey(object)));
+
+/** The field managers of one object. */
+export const ownersOf = (
+  owners: readonly Owner[],
+  { kind, namespace = '', name }: { kind: string; namespace?: string; name: string },
+): readonly Owner[] => byObject(owners).get(sameKey(`${kind}/${namespace}/${name}`)) ?? [];
+
 /** `data.Corefile of ConfigMap kube-system/coredns` */
 export const editText = (edits: readonly Edit[]): string =>
   edits.map(({ kind, name, fields: changed }) => `${list(changed)} of ${kind} ${name}`).join('; ');
@@ -60,26 +70,29 @@ export function changedBy(edits: readonly Edit[]): string {
   return managers.length === 0 ? 'changed since it was applied' : `changed by ${list(managers)}`;
 }
 
-const isOurs = ({ manager }: Owner): boolean => manager.startsWith('slipway-');
+export const isOurs = ({ manager }: Owner): boolean => manager.startsWith('slipway-');
 /** The number of pods is for whoever counts them; a person who sets it uses kubectl. */
 const isAutoscaler = ({ manager, subresource }: Owner): boolean => subresource === 'scale' && !manager.startsWith('kubectl');
 
 /** A manifest may leave the namespace default out. */
 const sameKey = (key: string): string => key.replace('/default/', '//');
-const keyOf = ({ kind, metadata }: WrittenObject): string => `${kind}/${metadata.namespace ?? ''}/${metadata.name}`;
 
 /** A part of a path: a key, or an entry of a list. */
-interface Part {
+export interface Part {
   key: string;
   entry?: unknown;
 }
 
-function leavesOf(value: unknown, path: readonly Part[] = []): (readonly Part[])[] {
-  const inside: [Part, unknown][] = Array.isArray(value)
+/** The entries of a list or the fields of a mapping. */
+export const partsOf = (value: unknown): [Part, unknown][] =>
+  Array.isArray(value)
     ? value.map((entry: unknown, i) => [{ key: nameOf(entry) ?? String(i), entry }, entry])
     : typeof value === 'object' && value !== null
       ? Object.entries(value).map(([key, inner]) => [{ key }, inner])
       : [];
+
+function leavesOf(value: unknown, path: readonly Part[] = []): (readonly Part[])[] {
+  const inside = partsOf(value);
   return inside.length === 0
     ? path.length === 0 || value === null
       ? []
@@ -93,9 +106,23 @@ const nameOf = (entry: unknown): string | undefined =>
 /** Whether the leaf, or something that it is in and that is owned as a whole, is among the fields. */
 function has(owned: OwnedFields, [part, ...rest]: readonly Part[]): boolean {
   if (part === undefined || Object.keys(owned).length === 0) return true;
-  const key = 'entry' in part ? Object.keys(owned).find((each) => isEntry(each, part.entry)) : `f:${part.key}`;
-  const inner = key === undefined ? undefined : owned[key];
+  const inner = ownedAt(owned, part);
   return inner !== undefined && has(inner, rest);
+}
+
+const keyFor = (owned: OwnedFields, part: Part): string | undefined =>
+  'entry' in part ? Object.keys(owned).find((each) => isEntry(each, part.entry)) : `f:${part.key}`;
+
+/** What a manager owns at and below this part. Empty: the part as a whole. Undefined: nothing. */
+export function ownedAt(owned: OwnedFields, part: Part): OwnedFields | undefined {
+  const key = keyFor(owned, part);
+  return key === undefined ? undefined : owned[key];
+}
+
+/** The names of the fields by which the API server identifies an entry of a list. */
+export function mergeKeysOf(owned: OwnedFields, part: Part): string[] {
+  const key = keyFor(owned, part);
+  return key?.startsWith('k:') ? Object.keys(parseJson(key.slice(2), entryKey) ?? {}) : [];
 }
 
 const entryKey = z.record(z.string(), z.unknown());
@@ -106,6 +133,7 @@ function isEntry(key: string, entry: unknown): boolean {
   if (!key.startsWith('k:')) return false;
   const known = parseJson(key.slice(2), entryKey);
   return (
-    known !== undefined && Object.entries(known).every(([name, value]) => ((entry as Record<string, unknown>)[name] ?? value) === value)
+    known !== undefined &&
+    Object.entries(known).every(([name, value]) => ((entry as Record<string, unknown> | null)?.[name] ?? value) === value)
   );
 }

@@ -1,8 +1,11 @@
 # Behind user-manifests.sh: takes the user's manifests from standard input, BYTES of them, and `s_apply` applies them. WANTED has a line for each object, LASTING
 # for each that does not go by itself, and DIGEST is that of all. The record names an object before it is made, and forgets it only after it was deleted: an
 # interruption leaves nothing that nobody knows of.
+# The first OBJECT_BYTES of the input are the objects. The rest are annotations with the digests of their fields, which the command ANNOTATE applies afterwards.
 
 head -c "$BYTES" >"$s_f"
+tail -c "+$((OBJECT_BYTES + 1))" "$s_f" >"$s_f.digests"
+truncate -s "<$OBJECT_BYTES" "$s_f"
 # The API server and kubectl quote a value of the wrong type, which may be a secret, and of several lines: what they say ends before the first one.
 s_unquoted() {
   sed -e 's/, got &.*//' -e 's/\(invalid map key\): .*/\1/' -e 's/\(cannot decode !![a-z]*\) .*/\1/' -e 't cut' -e b -e ':cut' -e q
@@ -28,5 +31,7 @@ s_apply() {
   { cat "$s_f.before"; printf '%s\n' "$WANTED"; } | grep '^{' | sort -u >"$s_f.all"
   s_record '' "$s_f.all" || return
   $APPLY -f "$s_f" >/dev/null 2>"$s_f.said" || { s_in_the_way; s_unquoted <"$s_f.said"; return 1; }
+  # A webhook that was just created may reject these until its backend is ready. That is no reason to fail: the next apply sends the missing ones again.
+  [ ! -s "$s_f.digests" ] || $ANNOTATE --validate=false -f "$s_f.digests" >/dev/null 2>&1 || :
   s_record "$DIGEST" "$s_f.all"
 }

@@ -1,6 +1,7 @@
 # Behind user-manifests.sh: `s_prune` deletes what left the user's manifests. LEFT and WANTED have a line for each object, and DIGEST is that of all that are
 # wanted. FIRST are those of LEFT that must be gone before the others go. An object that Slipway's own services have taken over meanwhile stays, and one that was
 # never applied from here: the template LIVE prints the others, each behind its uid.
+# WANTED includes the objects that are kept because they hold user data.
 # One whose kind is not served in the recorded version is forgotten: in another version it may be one that is wanted.
 
 s_live() {

@@ -240,11 +240,14 @@ describe('addons of the cluster file', () => {
     await writeFile(path('note.yaml'), NOTE('second'));
     await rm(path('manifests/b-lamps.yml'));
     await writeFile(path('manifests/a-shop.yaml'), SHOP.split('---\n')[2]!.replace(', namespace: stray', ''));
-    const { stdout } = await lab.ok('plan');
-    expect(stdout).toContain(
-      'delete what left spec.addons.manifests: Job once, Lamp shop/desk, Secret shop/keys, CustomResourceDefinition lamps.example.com',
-    );
-    await lab.ok('apply', '--yes');
+    const { stdout } = await lab.ok('plan', '--delete-data');
+    expect(stdout.match(/(?<=^ {2}- )[^,\n]+/gm)).toEqual([
+      'Job once',
+      'Lamp shop/desk',
+      'Secret shop/keys',
+      'CustomResourceDefinition lamps.example.com',
+    ]);
+    await lab.ok('apply', '--yes', '--delete-data');
     expect(await lab.kubectl("get configmap note -o jsonpath='{.data.text}'")).toBe('second');
     expect([await there('-n shop secret keys'), await there('crd lamps.example.com'), await there('namespace shop')]).toEqual([
       false,
@@ -273,7 +276,7 @@ describe('addons of the cluster file', () => {
     await writeFile(path('manifests/c-more.yaml'), [OPERATOR, LAMPS, lamp].join('\n---\n'));
     await lab.ok('apply', '--yes');
     await rm(path('manifests/c-more.yaml'));
-    const removal = lab.ok('apply', '--yes');
+    const removal = lab.ok('apply', '--yes', '--delete-data');
     await lab.kubectl('wait --for=jsonpath={.metadata.deletionTimestamp} lamp/held --timeout=120s');
     const hadOperator = await there('deployment operator');
     await lab.kubectl(`patch lamp held --type merge -p '{"metadata":{"finalizers":null}}'`);
@@ -317,7 +320,7 @@ describe('addons of the cluster file', () => {
     await clusterFile('{ metricsServer: false }');
     const { stdout } = await lab.ok('plan');
     expect(stdout).toContain('remove metrics-server');
-    await lab.ok('apply', '--yes');
+    await lab.ok('apply', '--yes', '--delete-data');
     const left = 'secret,deployment,service,serviceaccount,rolebinding,clusterrole,clusterrolebinding,apiservice';
     expect(await lab.kubectl(`get ${left} -A -o name`)).not.toMatch(/metrics-server|metrics\.k8s\.io|aggregated-metrics/);
     expect([await there('configmap note'), await there('-n kube-system configmap slipway-manifests')]).toEqual([false, false]);

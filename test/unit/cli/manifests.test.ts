@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, symlink, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -38,10 +38,20 @@ async function clusterFile(...manifests: string[]): Promise<string> {
   return file;
 }
 
-test('files are taken as they are listed, those of a directory by name unless they are hidden', async () => {
+test('files are taken as they are listed, those of a directory and its subdirectories by name unless they are hidden', async () => {
   await writeFile(at('more/._a.yaml'), 'Mac OS X');
+  await mkdir(at('more/.git'));
+  await writeFile(at('more/.git/config.yaml'), 'not: a manifest');
   const { objects } = await readManifests(await loadCluster(await clusterFile('more', 'one.yaml', 'more/a.yaml')));
-  expect(objects.map(({ name }) => name)).toEqual(['a', 'b', 'c', 'one']);
+  expect(objects.map(({ name }) => name)).toEqual(['a', 'b', 'c', 'd', 'one']);
+});
+
+test('symbolic links are followed, and a file that several of them lead to is read once', async () => {
+  await mkdir(at('linked'));
+  for (const [name, target] of Object.entries({ back: '.', deeper: '../more/deeper', 'again.yaml': '../one.yaml', dangling: 'nowhere' }))
+    await symlink(target, at(`linked/${name}`));
+  const { objects } = await readManifests(await loadCluster(await clusterFile('linked', 'one.yaml')));
+  expect(objects.map(({ name }) => name)).toEqual(['one', 'd']);
 });
 
 describe.each(['validate', 'plan', 'apply'])('slipway %s, before it asks a host,', (verb) => {
@@ -57,6 +67,22 @@ describe.each(['validate', 'plan', 'apply'])('slipway %s, before it asks a host,
       3,
       expect.stringContaining('error /cluster.yaml:5:27: there is no manifest at /nowhere.yaml [MANIFEST_UNREADABLE]'),
     ]);
+  });
+
+  test('refuses a directory and a file without any object', async () => {
+    await mkdir(at('empty/below'), { recursive: true });
+    await writeFile(at('comments.yaml'), '# Nothing yet\n---\n');
+    const [code, err] = await run('one.yaml', 'empty', 'comments.yaml');
+    expect(code).toBe(3);
+    expect(err).toContain('/cluster.yaml:5:27: /empty contains no Kubernetes object [MANIFEST_EMPTY]');
+    expect(err).toContain('/comments.yaml contains no Kubernetes object [MANIFEST_EMPTY]');
+  });
+
+  test('refuses more than 100 MiB without reading it', async () => {
+    await writeFile(at('huge.yaml'), '');
+    await truncate(at('huge.yaml'), 5 * 2 ** 30);
+    const [code, err] = await run('one.yaml', 'huge.yaml');
+    expect([code, err]).toEqual([3, expect.stringContaining('the manifests exceed the total size limit of 100 MiB [MANIFEST_TOO_LARGE]')]);
   });
 
   test('names the place of an object that cannot be used', async () => {

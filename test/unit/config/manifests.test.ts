@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { SlipwayErrors, type SlipwayError } from '../../../src/base/errors.ts';
-import { identityOf, parseManifests } from '../../../src/config/manifests.ts';
+import { contentOf, identityOf, parseManifests, textWith } from '../../../src/config/manifests.ts';
 
 const parse = (...texts: string[]) => parseManifests(texts.map((text, i) => ({ path: `${'abc'[i]}.yaml`, text })));
 
@@ -34,7 +34,7 @@ describe('manifests', () => {
     ]);
     expect(text).toContain(`\n---\n${list}\n`);
     expect(text.startsWith('---\n')).toBe(true);
-    expect(parse()).toEqual({ text: '', objects: [], lasting: [], written: [] });
+    expect(parse()).toMatchObject({ text: '', objects: [], lasting: [], entries: [] });
     expect(parse('', '# empty\n---\n').objects).toEqual([]);
   });
 
@@ -162,4 +162,61 @@ test('an object is the same in every version of its API, and in `default` with a
   expect(identityOf(base)).toBe(identityOf({ ...base, apiVersion: 'apps/v1beta1', namespace: 'default' }));
   expect(identityOf(base)).not.toBe(identityOf({ ...base, apiVersion: 'v1' }));
   expect(identityOf(base)).not.toBe(identityOf({ ...base, namespace: 'b' }));
+});
+
+test('replacing an object leaves every other document as it was written', () => {
+  const list = `kind: List\nitems:\n- { apiVersion: v1, kind: A, metadata: { name: c }, n: 1 }\n- { apiVersion: v1, kind: A, metadata: { name: d }, m: 2 }`;
+  const untouched = `# A comment\n${configMap('a')}data: { mode: '0644' }\n`;
+  const manifests = parse(
+    `\uFEFF${untouched}---\n${configMap('b')}data:\n  k: |\n    v\n--- # next\n${list}\n\n`,
+    `${configMap('e')}data: { k: v }`,
+  );
+  const changed = manifests.entries.filter(({ object }) => ['b', 'd', 'e'].includes(object.name));
+  const text = textWith(manifests, new Map(changed.map((entry) => [entry, { ...contentOf(entry), replaced: true }])));
+  expect(text).toContain(untouched);
+  expect(parse(text).entries.map(contentOf)).toEqual(
+    manifests.entries.map((entry) => ({ ...contentOf(entry), ...(changed.includes(entry) && { replaced: true }) })),
+  );
+  expect(textWith(manifests, new Map())).toBe(manifests.text);
+});
+
+describe('limits of manifests', () => {
+  const withData = (value: string): string => `${configMap('a')}data: ${value}\n`;
+  const nested = (depth: number): string => `${'['.repeat(depth)}${']'.repeat(depth)}`;
+
+  test.each<[string, () => string, string, number]>([
+    ['nested brackets', () => withData(nested(10_000)), 'nesting limit of 200 levels', 4],
+    ['nested block lists', () => withData(`\n${'- '.repeat(10_000)}a`), 'nesting limit of 200 levels', 5],
+    ['an alias inside its own anchor', () => withData('&a [*a]'), 'nesting limit of 200 levels', 1],
+    ['a large document', () => `${configMap('b')}---\n${withData('x'.repeat(9 << 20))}`, 'size limit of 8 MiB', 4],
+    [
+      'aliases that expand to a large document',
+      () => withData(`[&a ${'x'.repeat(1 << 16)}${', *a'.repeat(200)}]`),
+      'size limit of 8 MiB',
+      1,
+    ],
+    ['many anchors', () => withData(`[${'&a b, '.repeat(10_001)}]`), 'limit of 10,000 anchors and aliases', 4],
+    ['many documents', () => '---\na: b\n'.repeat(100_001), 'limit of 100,000 documents or objects', 200_001],
+  ])('refuse %s within two seconds, and name the limit', (_, make, words, line) => {
+    const text = make();
+    const start = process.cpuUsage();
+    expect(() => parse(text)).toThrow(
+      expect.objectContaining({
+        code: 'MANIFEST_TOO_LARGE',
+        message: expect.stringContaining(words),
+        where: expect.objectContaining({ file: 'a.yaml', line }),
+      }),
+    );
+    expect(process.cpuUsage(start).user).toBeLessThan(2e6);
+  });
+
+  test('allow nesting up to the limit', () => {
+    expect(parse(withData(nested(199))).objects).toHaveLength(1);
+    expect(() => parse(withData(nested(200)))).toThrow('nesting limit');
+  });
+
+  test('end the list of problems after a hundred', () => {
+    expect(problems('---\nkind: A\n'.repeat(5000))).toHaveLength(100);
+    expect(problems(']'.repeat(100_000))).toEqual([expect.stringContaining('cannot be read as YAML')]);
+  });
 });

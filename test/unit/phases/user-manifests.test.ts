@@ -62,15 +62,16 @@ describe('manifests of the cluster file', () => {
 
   test('are deleted by name when they left the files, what others live in last', () => {
     const steps = planned(
-      { ...context, manifests: manifests(object('ConfigMap', 'plain', 'default')) },
+      { ...context, deleteData: true, manifests: manifests(object('ConfigMap', 'plain', 'default')) },
       recorded('Namespace', 'shop'),
       recorded('Secret', 'keys', 'shop'),
       recorded('ConfigMap', 'plain'),
     );
     expect(steps.map(({ summary: words }) => words)).toEqual([
       'apply the object of spec.addons.manifests',
-      'delete what left spec.addons.manifests: Secret shop/keys, Namespace shop',
+      'delete 2 objects no longer in spec.addons.manifests',
     ]);
+    expect(steps[1]!.deletes).toEqual([{ what: 'Secret shop/keys' }, { what: 'Namespace shop, with everything in it' }]);
     const { script } = steps[1]!.action as ScriptAction;
     expect(script.indexOf(recorded('Secret', 'keys', 'shop'))).toBeLessThan(script.indexOf(recorded('Namespace', 'shop')));
   });
@@ -89,7 +90,7 @@ describe('manifests of the cluster file', () => {
       '{ broken',
     );
     expect(steps.map(({ summary: words }) => words)).toEqual([
-      'delete what left spec.addons.manifests: ConfigMap ours; leave what is not of spec.addons.manifests, though it is listed there: Namespace precious',
+      'delete 1 object no longer in spec.addons.manifests; leave what is not of spec.addons.manifests, though it is listed there: Namespace precious',
     ]);
     const { script } = steps[0]!.action as ScriptAction;
     expect(script).toContain(recorded('ConfigMap', 'ours'));
@@ -109,13 +110,13 @@ describe('manifests of the cluster file', () => {
 
   test('are not deleted because another version of their API, or the namespace default, is written now', () => {
     const steps = planned({ ...context, manifests: manifests(object('ConfigMap', 'plain', 'default')) }, recorded('ConfigMap', 'plain'));
-    expect(steps.at(-1)!.summary).toBe('note the versions in which objects are written now');
+    expect(steps.at(-1)!.summary).toBe('update the record of applied objects');
     expect((steps.at(-1)!.action as ScriptAction).script).not.toContain('kubectl delete');
   });
 
   test('are the same when their kind was written in lower case before', () => {
     const steps = planned({ ...context, manifests: manifests(object('Namespace', 'shop')) }, recorded('namespace', 'shop'));
-    expect(steps.at(-1)!.summary).toBe('note the versions in which objects are written now');
+    expect(steps.at(-1)!.summary).toBe('update the record of applied objects');
   });
 
   test('are the same whatever namespace is written into one that belongs to none', () => {
@@ -156,7 +157,7 @@ describe('manifests of the cluster file', () => {
     const lamp = '{ apiVersion: example.com/v1, kind: Lamp, metadata: { name: desk } }';
     const lamps = definition('lamps.example.com', { group: 'example.com', names: { kind: 'Lamp' } });
     const pruned = (name: string, ...texts: string[]) =>
-      planned({ ...context, manifests: manifests(...texts) }, definition(name)).at(-1)!.summary;
+      planned({ ...context, deleteData: true, manifests: manifests(...texts) }, definition(name)).at(-1)!.summary;
     expect(pruned('lamps.example.com', lamp)).toMatch(/^keep and forget /);
     expect(pruned('lamps.example.org', lamp)).toMatch(/^delete /);
     expect(pruned('desks.example.com', lamp, lamps)).toMatch(/^delete /);
@@ -164,7 +165,7 @@ describe('manifests of the cluster file', () => {
 
   test('leave nothing of ours behind when the field is emptied', () => {
     const steps = planned({ ...context, manifests: manifests() }, recorded('ConfigMap', 'plain'));
-    expect(steps.map(({ summary: words }) => words)).toEqual(['delete what left spec.addons.manifests: ConfigMap plain']);
+    expect(steps.map(({ summary: words }) => words)).toEqual(['delete 1 object no longer in spec.addons.manifests']);
     expect((steps[0]!.action as ScriptAction).script).toContain("WANTED=''\n");
     expect(planned({ ...context, manifests: manifests() })).toEqual([]);
   });
