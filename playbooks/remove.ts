@@ -5,6 +5,7 @@ import { forgetNodes } from '../src/phases/remove/forget-nodes.ts';
 import { leaveEndpoints } from '../src/phases/remove/leave-endpoints.ts';
 import { leaveEtcd } from '../src/phases/remove/leave-etcd.ts';
 import { leaveFirewalls } from '../src/phases/remove/leave-firewalls.ts';
+import { deleteLocalVolumes } from '../src/phases/remove/local-volumes.ts';
 import { onceForgotten, onceLeft, type Removal } from '../src/phases/remove/removal.ts';
 import { giveBack } from '../src/phases/reset/give-back.ts';
 import { removePackages } from '../src/phases/reset/remove-packages.ts';
@@ -13,8 +14,10 @@ import { unlinkNetwork } from '../src/phases/reset/unlink-network.ts';
 import { refuseChangesToTheRest, refuseMistaken } from '../src/verbs/guards/changes.ts';
 import { lookBeforeGivingBack } from '../src/verbs/guards/giving-back.ts';
 import { refuseNamesOfOthers } from '../src/verbs/guards/impostors.ts';
-import { refuseEndpoint, refuseUnknown, warnOfLastBackup, warnOfLiving } from '../src/verbs/guards/leaving.ts';
+import { refuseEndpoint, refuseUnknown, warnOfLastBackup } from '../src/verbs/guards/leaving.ts';
 import { warnOfSkipped } from '../src/verbs/guards/left-out.ts';
+import { refuseLiveNodes } from '../src/verbs/guards/live-nodes.ts';
+import { refuseStrandingData } from '../src/verbs/guards/local-data.ts';
 import { refuseLosingQuorum, refuseRestartWithoutSpace } from '../src/verbs/guards/quorum.ts';
 import { refuseUnknownRestarts } from '../src/verbs/guards/versions.ts';
 import type { OpenCluster } from '../src/verbs/open/cluster.ts';
@@ -31,7 +34,8 @@ export const remove = (removal: Removal): Playbook<Context, OpenCluster> => ({
     refuseEndpoint,
     warnOfSkipped,
     refuseLosingQuorum(removal),
-    warnOfLiving(removal),
+    refuseLiveNodes(removal),
+    refuseStrandingData,
     warnOfLastBackup,
     lookBeforeGivingBack,
   ],
@@ -42,6 +46,7 @@ export const remove = (removal: Removal): Playbook<Context, OpenCluster> => ({
     leaveFirewalls,
     onceLeft(stop),
     onceLeft(unlinkNetwork),
+    deleteLocalVolumes,
     forgetNodes(removal),
     onceForgotten(removePackages),
     onceForgotten(giveBack),

@@ -5,17 +5,20 @@ import { readDiffs } from '../engine/current.ts';
 import type { Finish } from '../engine/pipeline.ts';
 import { keepingSettings } from '../phases/context/keeping.ts';
 import type { Removal } from '../phases/remove/removal.ts';
+import { readLocalData } from './guards/local-data.ts';
 import { reachFor } from './join.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { carryOut, noting, working, type Confirm, type VerbPipeline } from './run.ts';
 
 export interface RemoveOptions {
   removal: Removal;
+  /** See Context.deleteData. */
+  deleteData?: boolean;
   confirm: Confirm;
 }
 
 /** Drains the hosts of the limit, takes them out of etcd and the API, gives them back, and takes them out of the cluster file. */
-export async function remove(open: OpenCluster, { removal, confirm }: RemoveOptions): Promise<Finish> {
+export async function remove(open: OpenCluster, { removal, deleteData, confirm }: RemoveOptions): Promise<Finish> {
   const { file, limit: names = [] } = open;
   const reach = { ...reachFor(open), ...(removal.dead ? { without: names } : {}) };
   const pipeline: VerbPipeline = {
@@ -24,7 +27,8 @@ export async function remove(open: OpenCluster, { removal, confirm }: RemoveOpti
     gather: async () => {
       try {
         const gathered = await open.gather({ reach });
-        return { ...gathered, context: keepingSettings(gathered.context) };
+        const context = keepingSettings(gathered.context);
+        return { ...gathered, context: { ...context, deleteData, localData: await readLocalData(context, open) } };
       } catch (error) {
         throw orDead(error, names);
       }

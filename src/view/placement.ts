@@ -19,7 +19,7 @@ export type Placement = z.output<typeof placementSchema>;
  * @see https://kubernetes.io/docs/concepts/scheduling-eviction/taint-and-toleration/
  */
 function canRunOn({ nodeSelector, affinity, tolerations }: Placement, node: Pick<Node, 'name' | 'labels' | 'taints'>): boolean {
-  const labels = new Map(node.labels.map((label) => label.split('=') as [string, string]));
+  const labels = labelsOf(node);
   const isTolerated = (taint: string): boolean => {
     const [key, value, effect] = taint.split(/[=:]/);
     return (
@@ -32,11 +32,21 @@ function canRunOn({ nodeSelector, affinity, tolerations }: Placement, node: Pick
   return (
     Object.entries(nodeSelector).every(([key, value]) => labels.get(key) === value) &&
     node.taints.every(isTolerated) &&
-    (affinity.nodeSelectorTerms?.some(
+    matchesAffinity(affinity, node)
+  );
+}
+
+const labelsOf = ({ labels }: Pick<Node, 'labels'>): Map<string, string> =>
+  new Map(labels.map((label) => label.split('=') as [string, string]));
+
+/** Whether a node meets the required node affinity of a pod or a volume. */
+export function matchesAffinity({ nodeSelectorTerms }: Placement['affinity'], node: Pick<Node, 'name' | 'labels'>): boolean {
+  const labels = labelsOf(node);
+  return (
+    nodeSelectorTerms?.some(
       ({ matchExpressions, matchFields }) =>
         matchExpressions.every((one) => meets(one, labels.get(one.key))) && matchFields.every((one) => meets(one, node.name)),
-    ) ??
-      true)
+    ) ?? true
   );
 }
 

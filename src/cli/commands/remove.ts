@@ -25,7 +25,7 @@ export const remove: Handler = async ({ args, options: given }, io) => {
   const hosts = loaded.cluster.hosts.filter(({ name }) => names.includes(name));
   refuseLast(loaded.cluster, names);
   return withSession('remove', { options, io, loaded }, async (session) => {
-    const finish = await removeHosts(session, { removal, confirm: confirmPlan(session, { options, io }) });
+    const finish = await removeHosts(session, { removal, deleteData: options.deleteData, confirm: confirmPlan(session, { options, io }) });
     return ending(session, { finish, options, io }, (took) =>
       [`Done in ${took}: ${names.join(', ')} left the cluster and ${options.file}.`, ...(removal.dead ? leftOnDead(hosts) : [])].join('\n'),
     );

@@ -3,13 +3,14 @@ import { several } from '../../base/words.ts';
 import { isNode, KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
-import { stepId, type Desired } from '../../engine/step.ts';
+import { deleting, stepId, type Desired } from '../../engine/step.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { observerOf } from '../nodes.ts';
 import { isAway } from '../rollout/away.ts';
 import { drainScript, type DrainOptions } from '../steps/drain.ts';
 import { inBursts } from '../steps/in-bursts.ts';
+import { leftByPods } from './local-volumes.ts';
 import { stepOf, type Removal } from './removal.ts';
 import { awaitUnmounted } from './volumes.ts';
 
@@ -35,6 +36,7 @@ export function drain({ dead, force, timeout }: Removal): Phase<Context> {
               progress: true,
               timeoutSeconds: timeout,
             },
+        ...deleting(leftByPods(context, host)),
         needs: first.map(({ id }) => id),
       }));
       return [...first, ...drains];

@@ -32,6 +32,8 @@ export function forgetNodes({ dead }: Removal): Phase<Context> {
           after: [
             stepOf(context, 'drain', host),
             stepOf(context, 'leave-etcd', host),
+            // Its labels are needed to find them again after an interruption.
+            stepOf(context, 'volumes', host),
             resetStep(host, 'units'),
             resetStep(host, 'network'),
           ],

@@ -77,4 +77,4 @@ export const removalStep = (observer: Named, what: RemovalPart, host: Named): St
 /** A part of giving a host back. */
 export const resetStep = (host: Named, slug: string): StepId => stepId(host.name, 'reset', slug);
 
-export type RemovalPart = 'drain' | 'leave-etcd' | 'etcd-user' | 'node';
+export type RemovalPart = 'drain' | 'leave-etcd' | 'etcd-user' | 'volumes' | 'node';

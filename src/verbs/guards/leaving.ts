@@ -5,7 +5,7 @@ import type { Cluster, Host } from '../../config/cluster.ts';
 import { LOCAL_BACKUPS } from '../../config/schema.ts';
 import { plannedHosts, wasRead, type Context } from '../../phases/context/context.ts';
 import { knownName } from '../../phases/context/known-nodes.ts';
-import { listedMembers, type Removal } from '../../phases/remove/removal.ts';
+import { listedMembers } from '../../phases/remove/removal.ts';
 import { backupsFrom } from '../../view/backups.ts';
 import { knownMembers, quorumOf } from '../../view/members.ts';
 import { registeredNodes, removedNodes } from '../../view/nodes.ts';
@@ -65,20 +65,6 @@ export function refuseUnknown(context: Context): void {
     });
   }
 }
-
-/** No reason to refuse: a node stays Ready for most of a minute after its host went off. */
-export const warnOfLiving =
-  ({ dead }: Pick<Removal, 'dead'>) =>
-  (context: Context, { emit }: Pick<OpenCluster, 'emit'>): void => {
-    const living = plannedHosts(context).filter(({ name }) => dead && registeredNodes(context)?.get(name)?.ready === 'True');
-    for (const { name } of living)
-      emit({
-        code: 'warning',
-        host: name,
-        message: 'its node is Ready: unless it went off within the last minute, its pods still run, and write to volumes that others get',
-        hint: 'be sure that it is off, or remove it without --dead',
-      });
-  };
 
 /** Backups stay on a host that is given back, where nobody looks for them; those of a dead one are gone. */
 export function warnOfLastBackup(context: Context, { emit }: Pick<OpenCluster, 'emit'>): void {

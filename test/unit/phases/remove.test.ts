@@ -9,7 +9,7 @@ import type { Step } from '../../../src/engine/step.ts';
 import type { Host } from '../../../src/config/cluster.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { drainScript, explainDrain } from '../../../src/phases/steps/drain.ts';
-import { refuseUnknown, warnOfLastBackup, warnOfLiving } from '../../../src/verbs/guards/leaving.ts';
+import { refuseUnknown, warnOfLastBackup } from '../../../src/verbs/guards/leaving.ts';
 import { MEMBERS_PROBE, refuseSplitEtcd } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { OURS_PROBE } from '../../../src/phases/reset/scripts.ts';
@@ -241,17 +241,6 @@ test('a node that is not ready is not waited for to say that its pods have ended
     return !JSON.stringify(planOf(context)).includes('--skip-wait-for-delete');
   };
   expect([waits('True'), waits('Unknown')]).toEqual([true, false]);
-});
-
-test('a host that is said to be dead is warned of while its node is Ready', () => {
-  const warned = (ready: string, dead: boolean): unknown[] => {
-    const events: unknown[] = [];
-    const context = telling(running(['w-1']), ['cp-1', NODES_PROBE], (told) => told.replace('w-1 True', `w-1 ${ready}`));
-    warnOfLiving({ dead })(context, { emit: (event) => void events.push(event) });
-    return events;
-  };
-  expect(warned('True', true)).toMatchObject([{ code: 'warning', host: 'w-1' }]);
-  expect([warned('Unknown', true), warned('True', false)]).toEqual([[], []]);
 });
 
 describe('a removal of which member and node are gone already', () => {

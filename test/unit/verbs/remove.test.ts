@@ -19,6 +19,7 @@ const file = join(directory, 'cluster.yaml');
 await writeFile(file, 'spec:\n  hosts:\n    - { name: cp-1 }\n    - { name: w-1 }\n    - { name: w-2 }\n');
 afterAll(() => rm(directory, { recursive: true }));
 
+const EMPTY_LIST = JSON.stringify({ metadata: {}, items: [] });
 const VERSION = contextOf().versions.kubernetes;
 const RUNS = `runs kube-apiserver ${VERSION}
 flag kube-apiserver service-cluster-ip-range=10.96.0.0/16
@@ -46,7 +47,12 @@ function edited(spec: string, role: 'etcd' | 'worker' = 'etcd'): Context {
 /** What somebody is asked to agree to. */
 async function proposed(context: Context): Promise<Proposal> {
   const health = JSON.stringify(context.cluster.hosts.map((host) => ({ endpoint: peerUrl(host), health: true })));
-  const runner = { run: async (script: string) => ({ stdout: script === MEMBER_HEALTH ? health : '' }) } as unknown as Runner;
+  const runner = {
+    run: async (script: string) => ({
+      stdout: script === MEMBER_HEALTH ? health : script.includes(' get --raw ') ? EMPTY_LIST : '',
+      code: 0,
+    }),
+  } as unknown as Runner;
   const open: Partial<OpenCluster> = {
     ...{ file, cluster: context.cluster, limit: ['w-2'], emit: () => {}, stop: new AbortController().signal },
     gather: async () => ({ context, states: context.states, stamps: {} }),
