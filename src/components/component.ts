@@ -42,6 +42,8 @@ export interface Component {
   sharedPaths?: readonly string[];
   /** Of its own paths, directories in which an administrator may have put files too: reset leaves these there. */
   openPaths?: readonly string[];
+  /** Like `openPaths`, but only for what is directly in the directory: subdirectories that Slipway created are removed in full. */
+  userDirectories?: readonly string[];
   /** What its daemon makes on a host beside files: reset takes it away. */
   leaves?: Leaves;
   declare(input: Input): Declaration;

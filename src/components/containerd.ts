@@ -78,7 +78,7 @@ export const containerd: Component = {
   images: ['image-pause', 'image-coredns'],
   ownedPaths: [usual.config, ...[usual, beside].map(({ unit }) => `${UNITS}/${unit}`)],
   sharedPaths: ['/etc/cni', '/etc/cni/net.d'],
-  openPaths: [usual.config, '/etc/cni'],
+  openPaths: [usual.config, beside.config, '/etc/cni'],
   // With its CNI plugins. What somebody else's containerd mounts is in other namespaces than Kubernetes'.
   leaves: {
     links: [BRIDGE],

@@ -35,6 +35,7 @@ export const dnsCache: Component = {
   summary: 'Keeps on every node what CoreDNS has answered to its pods.',
   runsOn: (host, cluster) => isNode(host) && hasDnsCache(cluster),
   ownedPaths: [STATIC_PODS],
+  openPaths: [STATIC_PODS],
   leaves: { addresses: [DNS_CACHE] },
   declare: ({ cluster, versions }) => ({
     directories: [{ path: STATIC_PODS, mode: '0700' }],

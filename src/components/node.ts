@@ -53,5 +53,7 @@ export const node: Component = {
   summary: 'The directories that several components share, and the kernel settings of nodes.',
   runsOn: () => true,
   ownedPaths: ['/etc/kubernetes', '/etc/slipway', SYSCTL_FILE, ...RETIRED_HOST_FILES, '/etc/modules-load.d/slipway.conf', SWAP_TARGET],
+  // Static pod manifests, audit policies and similar files are commonly stored here.
+  userDirectories: ['/etc/kubernetes', '/etc/slipway'],
   declare: ({ host }) => (isNode(host) ? OF_NODES : { directories: DIRECTORIES }),
 };

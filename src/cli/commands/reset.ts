@@ -1,11 +1,13 @@
+import type { FinalBackup } from '../../verbs/final-backup.ts';
 import { reset as resetHosts } from '../../verbs/reset.ts';
 import { confirmByName, refuseWrongName } from '../ask/confirm-name.ts';
 import { ending } from '../result/ending.ts';
+import { nextCommand } from '../result/next-command.ts';
 import { planText } from '../result/plan-text.ts';
 import { withSession } from '../run/session.ts';
 import { painter } from '../style.ts';
 import type { Handler } from './command.ts';
-import { clusterIdOption, globalOptions } from './options.ts';
+import { clusterIdOption, globalOptions, type GlobalOptions } from './options.ts';
 
 /** Gives the hosts back as they were found, after the cluster's name was typed. */
 export const reset: Handler = async ({ options: given }, io) => {
@@ -16,6 +18,7 @@ export const reset: Handler = async ({ options: given }, io) => {
     refuseWrongName(session.cluster.name, name);
     const finish = await resetHosts(session, {
       accepted,
+      skipBackup: given['skipBackup'] === true,
       confirm: async ({ plan, context: { cluster, limit } }) => {
         await session.settleDisplay();
         io.stderr.write(`${planText(plan, { paint: painter(io.color.stderr), details: options.verbose })}\n`);
@@ -30,7 +33,12 @@ export const reset: Handler = async ({ options: given }, io) => {
         : `Done in ${took}: the hosts are as they were found.` +
           (options.limit.length > 0
             ? ''
-            : `\nThe authorities and keys of ${session.cluster.name} stay in ${session.state.directory}: remove it when you do not need them again.`),
+            : `\nThe authorities and keys of ${session.cluster.name} stay in ${session.state.directory}: remove it when you do not need them again.`) +
+          (finish.backup ? `\n${restoreHint(finish.backup, options)}` : ''),
     );
   });
 };
+
+const restoreHint = ({ file, identity }: FinalBackup, options: Pick<GlobalOptions, 'file'>): string =>
+  'A final backup of etcd is in the state directory. To restore it (after slipway state decrypt, if the directory is encrypted):\n' +
+  `  ${nextCommand(['restore', file, '--identity', identity], { file: options.file })}`;

@@ -1,4 +1,7 @@
+import { isNode } from '../../components/topology.ts';
 import type { Phase } from '../../engine/phase.ts';
+import { deleting, type Deletion } from '../../engine/step.ts';
+import { hasData } from '../../view/members.ts';
 import type { Context } from '../context/context.ts';
 import { resetting } from './ours.ts';
 import { forget, restoreFiles, restoreSystem } from './scripts.ts';
@@ -8,8 +11,20 @@ export const giveBack: Phase<Context> = {
   title: 'Give the hosts back',
   summary: 'Puts files, kernel parameters and users back as they were, and forgets that it was there.',
   plan: (context) => [
-    ...resetting('files', 'remove every file of the cluster, and put back what was there', () => restoreFiles)(context),
+    ...resetting(
+      'files',
+      'remove every file of the cluster, and put back what was there',
+      () => restoreFiles,
+    )(context).map((step) => ({ ...step, ...deleting(dataOn(context, step.host)) })),
     ...resetting('system', 'put back kernel parameters, users and units', () => restoreSystem)(context),
     ...resetting('record', 'forget the host', () => forget)(context),
   ],
 };
+
+function dataOn(context: Context, name: string): Deletion[] {
+  const host = context.cluster.hosts.find((one) => one.name === name)!;
+  return [
+    ...(hasData(context, host) ? ['etcd data'] : []),
+    ...(isNode(host) ? ["the cluster's container images, pod logs and emptyDir volumes"] : []),
+  ].map((what) => ({ what, host: name }));
+}

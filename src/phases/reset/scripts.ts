@@ -36,7 +36,8 @@ const delivered: Shell = [
 ].join(' | ');
 const IS_DELIVERED = matches('s_is_delivered', delivered);
 
-const TASKS: Shell = dirname(tasksIn(containerdPlace({ containerdBeside: false }).state));
+const USUAL_PLACE = containerdPlace({ containerdBeside: false });
+const TASKS: Shell = dirname(tasksIn(USUAL_PLACE.state));
 
 /** Whether anything of ours is there, the packages that were installed, and the namespaces in which containerd runs something at its usual place. */
 export const OURS_PROBE = {
@@ -49,6 +50,9 @@ for s_p in ${TASKS}/*; do
 done
 sed 's/^/package /' ${VAR}/before/packages 2>/dev/null`,
 };
+
+/** Needs a running containerd, so it comes before `stopUnits`. Other programs use only a containerd at the usual place. */
+export const spareRuntime = scriptOf('phases/reset/spare-runtime', { VAR, BIN, ROOT: USUAL_PLACE.root, SOCKET: USUAL_PLACE.socket });
 
 /** All units at once but etcd, without which the API server would not end for a minute and a half. */
 export const stopUnits = `
@@ -75,7 +79,9 @@ export const undoNetwork =
   });
 
 /** Patterns of the shell for directories in which files of others stay. */
-const open: Shell = components.flatMap(({ openPaths = [] }) => openPaths.flatMap((path) => [path, `${path}/*`])).join(' | ');
+const open: Shell = components
+  .flatMap(({ openPaths = [], userDirectories = [] }) => [...openPaths, ...openPaths.map((path) => `${path}/*`), ...userDirectories])
+  .join(' | ');
 
 /** Every path as it was. */
 export const restoreFiles = `${matches('s_is_open', open)}

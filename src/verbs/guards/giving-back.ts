@@ -3,6 +3,7 @@ import { list } from '../../base/words.ts';
 import { movedDirectories, unmountedDirectories } from '../../checks/preflight/directories.ts';
 import { isNode } from '../../components/topology.ts';
 import { plannedHosts, type Context } from '../../phases/context/context.ts';
+import { deletesEtcd, finalBackupObstacle } from '../../phases/reset/final-backup.ts';
 import { ours } from '../../phases/reset/ours.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 
@@ -31,12 +32,23 @@ export function lookBeforeGivingBack(context: Context, { emit }: Pick<OpenCluste
         code: 'RUNTIME_SHARED',
         category: 'refused',
         where: { host: host.name },
-        hint: 'save what they have, and stop them: their images and layers are deleted with it. Those of docker are in moby',
+        hint: 'stop them first, because this containerd is removed; their images and layers are kept. The namespace of Docker is moby',
       });
     if (facts.firewall.docker)
       warn(
-        "docker has come after the cluster and uses its containerd: what it keeps there is deleted, from Docker 29 on its images and its containers' layers",
-        'save what you need first; afterwards: systemctl enable --now containerd, and systemctl restart docker',
+        "Docker was installed after the cluster and uses its containerd, which is removed; Docker's images and containers are kept",
+        'afterwards: systemctl enable --now containerd, and systemctl restart docker',
       );
   }
+}
+
+/** Warns when a reset deletes the last copy of etcd's data and cannot back it up first. */
+export function warnOfNoFinalBackup(context: Context, { emit }: Pick<OpenCluster, 'emit'>): void {
+  const obstacle = deletesEtcd(context) ? finalBackupObstacle(context) : undefined;
+  if (obstacle !== undefined)
+    emit({
+      code: 'warning',
+      message: `no final backup of etcd can be saved, because ${obstacle}`,
+      hint: 'if you may need the data again, copy /var/lib/etcd and /etc/kubernetes from the hosts first',
+    });
 }

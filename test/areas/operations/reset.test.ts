@@ -62,6 +62,11 @@ const GUEST = `set -e; PATH=$PATH:/opt/slipway/bin
 image=$(ctr -n k8s.io images ls -q | grep '/pause:')
 ctr -n k8s.io images export --local - $image | ctr -n moby images import --local - && ctr -n moby run --detach --null-io $image guest`;
 
+/** With its image, for which the data directory of containerd would be kept. */
+const END_GUEST = `set -e; PATH=$PATH:/opt/slipway/bin
+ctr -n moby tasks delete --force guest; ctr -n moby containers rm guest; ctr -n moby images rm $(ctr -n moby images ls -q)
+find /sys/fs/cgroup -maxdepth 2 -name moby -delete`;
+
 /** A pod of a cluster in a container, as kind makes them: starts it, and tells whether it still runs. */
 const NESTED = '/sys/fs/cgroup/$(test -e /sys/fs/cgroup/cgroup.controllers || echo pids)/docker-1/kubepods';
 const START_NESTED = `mkdir -p ${NESTED}; setsid sleep infinity >/dev/null 2>&1 </dev/null & echo $! >${NESTED}/cgroup.procs`;
@@ -120,7 +125,7 @@ describe('reset', () => {
     await lab.on('w-1', GUEST);
     const shared = await lab.slipway('reset', '--confirm', lab.name);
     expect([shared.exitCode, shared.stderr]).toEqual([5, expect.stringContaining('(ctr namespaces: moby) [RUNTIME_SHARED]')]);
-    await lab.on('w-1', '/opt/slipway/bin/ctr -n moby tasks delete --force guest && find /sys/fs/cgroup -maxdepth 2 -name moby -delete');
+    await lab.on('w-1', END_GUEST);
     await lab.on('cp-1', START_NESTED);
     await lab.on('w-1', MOUNTS);
     await lab.on('w-1', VIRTUAL_ADDRESS);

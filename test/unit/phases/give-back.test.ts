@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { restoreFiles } from '../../../src/phases/reset/scripts.ts';
 import { shellHost } from '../../helpers/shell-host.ts';
@@ -35,4 +35,21 @@ test('a line of the record that was written in part names nothing of ours', asyn
 
   await host.run(restoreFiles);
   expect(readdirSync(join(root, 'bin'))).toEqual(['theirs']);
+});
+
+test("a user's static pods and other files in /etc/kubernetes and /etc/slipway stay, and nothing of the cluster does", async () => {
+  const host = shellHost('a', { root });
+  const etc = join(root, 'etc');
+  const owned = ['kubernetes', 'kubernetes/pki', 'kubernetes/admin.conf', 'slipway', 'slipway/pods', 'slipway/pods/dns-cache.yaml'];
+  const theirs = ['kubernetes/audit.yaml', 'kubernetes/manifests/vip.yaml', 'slipway/pods/vip.yaml'];
+  for (const file of [...theirs, 'kubernetes/admin.conf', 'kubernetes/pki/unrecorded.key', 'slipway/pods/dns-cache.yaml']) {
+    mkdirSync(dirname(join(etc, file)), { recursive: true });
+    writeFileSync(join(etc, file), '');
+  }
+  writeFileSync(join(root, 'a/var/owned'), owned.map((path) => `${join(etc, path)}\n`).join(''));
+
+  await host.run(restoreFiles.replaceAll('/etc/', `${etc}/`));
+  expect(readdirSync(etc, { recursive: true }).sort()).toEqual(
+    [...theirs, 'kubernetes', 'kubernetes/manifests', 'slipway', 'slipway/pods'].sort(),
+  );
 });

@@ -16,6 +16,8 @@ s_owned_paths() { head -n "$(wc -l <"$VAR/owned")" "$VAR/owned"; }
 
 s_owned_paths 2>/dev/null | sort -ru | while read -r s_p; do
   case $s_p in "$OPT"/bin/*) ;; "$VAR" | "$VAR"/* | "$OPT" | "$OPT"/*) continue ;; /*/*) ;; *) continue ;; esac
+  # Other programs have data there: see spare-runtime.sh.
+  ! s_listed kept "$s_p" || continue
   # Half a file, where the power went while it was written.
   rm -f "${s_p%/*}/.${s_p##*/}.slipway-new"
   if [ -e "$s_before/files$s_p" ] || [ -L "$s_before/files$s_p" ]; then
