@@ -11,7 +11,7 @@ export const MANIFEST_LIMITS = {
   files: 10_000,
   objects: 100_000,
   documentBytes: 8 * 2 ** 20,
-  documentTokens: 2_000_000,
+  documentTokens: 1_500_000,
   /** The parser resolves each alias by a search through all of them. */
   documentAliases: 10_000,
   depth: 200,

@@ -73,7 +73,7 @@ const margin = '    | ';
  * any line may be a secret.
  */
 function excerpt({ code, where: { file, line, column = 1 } }: SlipwayError, room: number): string[] {
-  if (file === undefined || line === undefined || code === 'MANIFEST_INVALID') return [];
+  if (file === undefined || line === undefined || code === 'MANIFEST_INVALID' || code === 'MANIFEST_TOO_LARGE') return [];
   try {
     const text = readFileSync(file, 'utf8').split(/\r?\n/)[line - 1];
     if (text === undefined || text.trim() === '') return [];

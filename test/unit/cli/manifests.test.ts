@@ -85,6 +85,13 @@ describe.each(['validate', 'plan', 'apply'])('slipway %s, before it asks a host,
     expect([code, err]).toEqual([3, expect.stringContaining('the manifests exceed the total size limit of 100 MiB [MANIFEST_TOO_LARGE]')]);
   });
 
+  test('names the place where a limit is exceeded, but does not quote the line', async () => {
+    await writeFile(at('deep.yaml'), `${object('deep')}data: ${'[hunter22, '.repeat(10_000)}`);
+    const [code, err] = await run('deep.yaml');
+    expect([code, err]).toEqual([3, expect.stringMatching(/deep.yaml:4:\d+: the document exceeds the nesting limit of 200 levels/)]);
+    expect(err).not.toContain('hunter22');
+  });
+
   test('names the place of an object that cannot be used', async () => {
     const [code, err] = await run('wrong.yaml');
     expect([code, err]).toEqual([3, expect.stringContaining('error /wrong.yaml:5:1: the object has no apiVersion [MANIFEST_INVALID]')]);
