@@ -208,7 +208,7 @@ const runs = {
   upgrade: { title: 'an upgrade', args: () => ['upgrade', '--to', NEWEST, '--skip-check', 'members', '--yes'], reached: NEWEST },
   renew: { title: 'new certificates', args: () => ['certs', 'renew', '--yes'] },
   rotate: { title: 'new authorities', args: () => ['certs', 'rotate-ca', '--yes'] },
-  reset: { title: 'a reset', args: () => ['reset', '--confirm', 'scale'] },
+  reset: { title: 'a reset', args: () => ['reset', '--confirm', 'scale', '--skip-backup'] },
 };
 
 const rows = [];

@@ -118,5 +118,6 @@ function answer(script, host, world) {
     const text = (id) => (typeof all[id] === 'function' ? all[id]() : all[id]);
     return `${probes.map((id) => `\n@probe ${id}\n${text(id) ?? ''}`).join('')}\n@probe end\n`;
   }
+  if (/ get --raw '[^']*\?limit=/.test(script)) return '{"metadata":{},"items":[]}';
   return script.includes('io.kubernetes.cri.sandbox-name') ? calls(script) : '';
 }
