@@ -172,10 +172,12 @@ const step = z
     effect: z.string().exactOptional().describe('What those who use the cluster notice of a change.'),
     deletes: z
       .array(
-        z.strictObject({
-          what: z.string().describe('The object or data, as a person reads it.'),
-          host: z.string().exactOptional().describe('Name of the host that stores it. Absent for an object of the Kubernetes API.'),
-        }),
+        z
+          .strictObject({
+            what: z.string().describe('The object or data, as a person reads it.'),
+            host: z.string().exactOptional().describe('Name of the host that stores it. Absent for an object of the Kubernetes API.'),
+          })
+          .describe('One thing that is deleted.'),
       )
       .exactOptional()
       .describe('What the step deletes for good.'),

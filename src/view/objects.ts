@@ -43,8 +43,9 @@ const USER_OBJECTS = `${JSON_TEMPLATE}{{range .items}}{{$object := printf "%s/%s
 /**
  * Prints what of ours is in the cluster: `Kind/namespace/name` of every object with our label, who has set its fields (but for Secrets), and `applied NAME DIGEST` for every
  * manifest as it was last applied. Of the user's own manifests: `manifests DIGEST`, every object that was applied as one line of JSON, and
- * `object VERSION KIND NAMESPACE/NAME` (without the namespace `default`) for each of them that is there, again with `made` before it where we have made it, with `deletes-claims`
- * before it for a StatefulSet that does, with `digests VALUE` before it for its FIELD_DIGESTS, and the owners of its fields if Slipway is not the only one.
+ * `object VERSION KIND NAMESPACE/NAME` (without the namespace `default`) for each of them that is there, again with `made` before it where we have made it.
+ * The same line follows `deletes-claims` for a StatefulSet whose claims are deleted with it, and `digests VALUE` for an object with FIELD_DIGESTS. The owners
+ * of an object's fields are printed unless Slipway is the only one.
  */
 export const OBJECTS_PROBE = {
   name: 'objects',
