@@ -27,6 +27,7 @@ import { userManifests } from '../src/phases/user-manifests.ts';
 import { checkBundle } from '../src/verbs/guards/bundle.ts';
 import { refuseChanges, refuseOtherChanges } from '../src/verbs/guards/changes.ts';
 import { refuseImpostors } from '../src/verbs/guards/impostors.ts';
+import { warnOfKeptData } from '../src/verbs/guards/kept-data.ts';
 import { refuseWithoutFounders, warnOfSilentApi, warnOfSkipped, warnOfUnlabelled } from '../src/verbs/guards/left-out.ts';
 import { lockFits } from '../src/verbs/guards/lock.ts';
 import { preflight } from '../src/verbs/guards/preflight.ts';
@@ -50,7 +51,7 @@ export const checksButVersions: Playbook<Context, OpenCluster>['checks'] = [refu
 /** Makes hosts what the cluster file says: installs, joins hosts that are new in the file, applies changed settings. */
 export const apply: Playbook<Context, OpenCluster> = {
   verb: 'apply',
-  checks: [refuseChanges, warnOfSilentApi, ...looks],
+  checks: [refuseChanges, warnOfSilentApi, ...looks, warnOfKeptData],
   phases: [
     issueCertificates,
     fetchArtifacts,

@@ -283,7 +283,9 @@ const spec = z.strictObject({
       manifests: z
         .array(fields.path)
         .default([])
-        .describe('Manifests of your own to apply, as files or directories. Relative to the directory of this file.'),
+        .describe(
+          'Manifests of your own to apply, as files or directories, which are read recursively. Relative to the directory of this file.',
+        ),
     })
     .prefault({})
     .describe('What runs on top.'),

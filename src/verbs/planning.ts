@@ -27,6 +27,8 @@ export interface PlanningOptions {
   skipUnreachable?: boolean;
   /** See Context.outageAccepted. */
   acceptOutage?: boolean;
+  /** See Context.deleteData. */
+  deleteData?: boolean;
 }
 
 export interface ChangingOptions extends PlanningOptions {
@@ -86,6 +88,7 @@ export function planning(
     skipPhase = [],
     skipUnreachable = false,
     acceptOutage,
+    deleteData,
     upgrading,
     keeping = (context) => context,
     keepsSpecifications,
@@ -135,6 +138,7 @@ export function planning(
         manifests,
         ownFiles,
         outageAccepted: acceptOutage,
+        deleteData,
         upgrading,
         restoring,
         renewing: asked,

@@ -101,7 +101,7 @@ const fixed = /^src\/base\/scripts\.ts$/;
 const impure = [
   /^src\/config\/(load|paths|parse|replace)\.ts$/,
   /^src\/phases\/context\/(gather|operator)\.ts$/,
-  /^src\/verbs\/guards\/(bundle|left-out|lock|preflight|quorum|rehearsal)\.ts$/,
+  /^src\/verbs\/guards\/(bundle|left-out|live-nodes|lock|preflight|quorum|rehearsal)\.ts$/,
 ];
 
 export function isPure(file) {

@@ -5,6 +5,11 @@ const limit: OptionSpec = {
   description: 'plan and change only these hosts: names, separated by commas; with ! before them, all but these',
   many: true,
 };
+const deleteData: OptionSpec = {
+  flags: '--delete-data',
+  description: 'also delete Namespaces, volumes, claims, CRDs and custom resources that are no longer in spec.addons.manifests',
+  default: false,
+};
 const acceptOutage: OptionSpec = {
   flags: '--accept-outage',
   description: 'also change what cuts pods off from each other for a while: the backend of flannel',
@@ -111,6 +116,7 @@ export const commands: readonly CommandSpec[] = [
       limit,
       skipUnreachable,
       acceptOutage,
+      deleteData,
       ...skipping,
     ],
     examples: ['slipway plan', 'slipway plan -v', 'slipway plan --out plan.json && slipway apply plan.json'],
@@ -126,6 +132,7 @@ export const commands: readonly CommandSpec[] = [
       limit,
       skipUnreachable,
       acceptOutage,
+      deleteData,
       {
         flags: '--cluster-id <id>',
         description: 'also change hosts that were given the authorities of this other cluster: to bring them back',
@@ -191,6 +198,7 @@ export const commands: readonly CommandSpec[] = [
     options: [
       { flags: '--dead', description: 'they are gone for ever: nothing is done on them', default: false },
       { flags: '--force', description: 'delete pods without a controller too, and do not ask disruption budgets', default: false },
+      { ...deleteData, description: 'give up the PersistentVolumes that only these nodes can reach, and delete them and their claims' },
       { flags: '--timeout <seconds>', description: 'how long pods may take to leave', default: '300' },
       yes,
     ],
@@ -324,6 +332,7 @@ export const commands: readonly CommandSpec[] = [
       limit,
       { flags: '--confirm <name>', description: 'the cluster’s name, where nobody can be asked for it' },
       { flags: '--cluster-id <id>', description: 'the id of the cluster on the hosts, where its state directory is lost for good' },
+      { flags: '--skip-backup', description: 'do not save a final backup of etcd in the state directory', default: false },
       yes,
     ],
     examples: ['slipway reset', 'slipway reset --confirm production', 'slipway reset --limit w-3'],

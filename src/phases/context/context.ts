@@ -9,6 +9,7 @@ import { emptyState } from '../../engine/state.ts';
 import type { Facts } from '../../facts/facts.ts';
 import type { Rotatable } from '../../pki/rotation.ts';
 import type { Inventory } from '../../pki/types.ts';
+import type { LocalData } from '../../view/local-data.ts';
 import type { DrainOptions } from '../steps/drain.ts';
 import type { Unadmitted } from './normalise.ts';
 import type { Render } from './templates.ts';
@@ -29,6 +30,10 @@ export interface Context {
   skipped?: readonly { host: Host; error: SlipwayError }[] | undefined;
   /** What must be changed on all nodes at once, and cuts pods off from each other meanwhile, may be. */
   outageAccepted?: boolean | undefined;
+  /** The command line allows deleting or stranding user data (--delete-data). */
+  deleteData?: boolean | undefined;
+  /** In a removal: the user data that is stored on the nodes that leave. */
+  localData?: readonly LocalData[] | undefined;
   /** In an upgrade: how pods are asked to leave nodes; `back`: to the version before; `keep`: how many earlier versions stay on the hosts, by default one. */
   upgrading?: (Pick<DrainOptions, 'force' | 'timeout'> & { back?: boolean; keep?: number }) | undefined;
   /** etcd gets data of another time, or has just got them. */

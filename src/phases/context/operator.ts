@@ -16,7 +16,7 @@ import { artefactOf } from '../deliver-artifacts.ts';
 import type { Context } from './context.ts';
 import type { FetchParameters } from '../fetch-artifacts.ts';
 import { idFrom } from './identity.ts';
-import { MANIFESTS_TEXT } from '../user-manifests.ts';
+import { MANIFESTS_TEXT, manifestsInput } from '../user-manifests.ts';
 import type { IssueParameters, SharedParameters } from '../issue-certificates.ts';
 
 export interface OperatorOptions {
@@ -79,8 +79,7 @@ export function operator({ context, store, state }: OperatorOptions): { material
               },
             }
           : undefined,
-      bytes: async (ref) =>
-        ref === MANIFESTS_TEXT ? Buffer.from(context.manifests!.text) : (context.ownFiles?.get(ref) ?? bytesOf(ref, state)),
+      bytes: async (ref) => (ref === MANIFESTS_TEXT ? manifestsInput(context) : (context.ownFiles?.get(ref) ?? bytesOf(ref, state))),
       doubt: (path) => store.doubt(path),
       archive: async (name, version, host) => {
         const target = context.cluster.hosts.find((candidate) => candidate.name === host)!;
