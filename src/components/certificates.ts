@@ -1,4 +1,5 @@
 import { sh } from '../base/quote.ts';
+import type { Cluster } from '../config/cluster.ts';
 import type { Component } from './component.ts';
 import { MEMBER_PKI } from './etcd.ts';
 import { METRICS_CERTIFICATE, metricsServer } from './metrics-server.ts';
@@ -11,8 +12,8 @@ const SERVICE = 'slipway-certificates.service';
 const TIMER = 'slipway-certificates.timer';
 const AT_BOOT = `${UNITS}/timers.target.wants/${TIMER}`;
 
-/** Runs of Slipway renew what has less than ninety days left: who makes none for a month hears of it. */
-const DAYS = 60;
+/** Days before expiry at which the timer warns: well after `apply` would have renewed a certificate. */
+const warningDays = ({ pki: { certificateDays = Infinity } }: Cluster): number => Math.min(60, Math.floor(certificateDays / 2));
 
 /** The condition of a node whose host has certificates that end soon. */
 export const ENDS_SOON = 'CertificatesEndSoon';
@@ -52,7 +53,7 @@ export const certificates: Component = {
           data: {
             certificates: [PKI, MEMBER_PKI].map((directory) => `${directory}/*.crt`).join(' '),
             condition: ENDS_SOON,
-            days: DAYS,
+            days: warningDays(cluster),
             former: metricsServer.runsOn(host, cluster) ? undefined : METRICS_CERTIFICATE,
             kubectl: KUBECTL,
             metrics: METRICS.join(' '),

@@ -1,4 +1,5 @@
-import type { Component } from './component.ts';
+import type { Cluster } from '../config/cluster.ts';
+import type { Component, Flag } from './component.ts';
 import { signingKeyFile } from './kube-apiserver.ts';
 import { kubeconfig, servingClient } from './kubernetes-client.ts';
 import { giveLeaseBack } from './leader-lease.ts';
@@ -7,6 +8,13 @@ import { BIN, isControlPlane, leasesInEtcd, localApiServer, PKI, UNITS } from '.
 const identity = { name: 'controller-manager', user: 'system:kube-controller-manager', server: localApiServer };
 const serving = servingClient(identity);
 const CONFIG = `/etc/kubernetes/${identity.name}.conf`;
+
+/** The default of --cluster-signing-duration. */
+const SIGNING_DAYS = 365;
+
+/** `pki.certificateDays` also limits the client certificates that kubelets renew automatically. */
+const signingDuration = ({ pki: { certificateDays = SIGNING_DAYS } }: Cluster): Flag[] =>
+  certificateDays < SIGNING_DAYS ? [{ name: 'cluster-signing-duration', value: `${certificateDays * 24}h` }] : [];
 
 export const kubeControllerManager: Component = {
   name: 'kube-controller-manager',
@@ -43,6 +51,7 @@ export const kubeControllerManager: Component = {
         { name: 'cluster-name', value: cluster.name },
         { name: 'cluster-signing-kubelet-client-cert-file', value: `${PKI}/kubelet-client-ca.crt` },
         { name: 'cluster-signing-kubelet-client-key-file', value: `${PKI}/kubelet-client-ca.key` },
+        ...signingDuration(cluster),
         { name: 'controllers', value: '*' },
         { name: 'root-ca-file', value: `${PKI}/ca.crt` },
         { name: 'service-account-private-key-file', value: signingKeyFile(cluster) },

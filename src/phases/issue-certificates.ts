@@ -13,6 +13,7 @@ import { nextSigner, rotatableName, signsElsewhere, sourcesOf, stageOf, type Rot
 import { authorities as all, type Authority, type AuthorityRecord, type CertificateSpec, type Inventory } from '../pki/types.ts';
 import { leftCutOff } from '../view/cut-off.ts';
 import { identityEnds } from '../view/kubelet-identity.ts';
+import { isRenewedByUpgrade, withMaxDays } from './certificate-lifetime.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
 import { issueStep, rewrittenStep, sharedStep } from './steps/step-ids.ts';
 
@@ -66,7 +67,7 @@ export const issueCertificates: Phase<Context> = {
     for (const host of plannedHosts(context)) {
       const due = certificatesOf(context, host).filter((certificate) => !certificateState(context, host, certificate).current);
       if (due.length === 0) continue;
-      const parameters: IssueParameters = { host: host.name, certificates: due };
+      const parameters: IssueParameters = { host: host.name, certificates: due.map((spec) => withMaxDays(context, spec)) };
       steps.push({
         id: issueStep(host),
         host: OPERATOR,
@@ -161,7 +162,7 @@ export function certificateState(
   const issued = context.inventory.certificates[key];
   const isAnswered = answered(context, host, spec) === 'anew';
   const status = certificateStatus({
-    spec,
+    spec: withMaxDays(context, spec),
     issued,
     authority: context.inventory.authorities[spec.authority],
     hostCertificateSha256: files[spec.certificatePath]?.sha256,
@@ -180,7 +181,9 @@ export function certificateState(
       ? 'authority changed'
       : isAnswered
         ? 'signed anew'
-        : undefined;
+        : isRenewedByUpgrade(context, host, spec)
+          ? 'renewed with every upgrade'
+          : undefined;
   return asked === undefined ? { current: true, generation, reason: undefined } : { current: false, generation: next, reason: asked };
 }
 

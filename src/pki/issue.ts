@@ -1,11 +1,12 @@
 import { isIP } from 'node:net';
 import type { Extension, Name } from '@peculiar/x509';
 import { SlipwayError, bug } from '../base/errors.ts';
-import { DAY } from '../base/time.ts';
 import type { Signer } from './authorities.ts';
-import { defaultValidDays } from './status.ts';
+import { lifetimeOf } from './status.ts';
 import type { CertificateSpec } from './types.ts';
 import { keyIdentifier, loadX509, newKeyPair, serialNumber, signingAlgorithm, validity } from './x509.ts';
+
+const LONGEST_DAYS = 100 * 365;
 
 /** A leaf certificate and its key, as they are delivered. */
 export interface IssuedPair {
@@ -16,7 +17,7 @@ export interface IssuedPair {
 }
 
 /**
- * Issues one leaf certificate with a new P-256 key. It ends no later than its authority, and `earlier` by so many days unless its specification has some.
+ * Issues one leaf certificate with a new P-256 key. It ends no later than its authority, and `earlier` by so many days than its specification allows.
  * Throws AUTHORITY_EXPIRED, and BUG for a specification that no component should declare.
  */
 export async function issueCertificate(
@@ -34,7 +35,7 @@ export async function issueCertificate(
   }
   const x509 = await loadX509();
   const { publicDer, keyPem } = await newKeyPair();
-  const times = validity(options.now, spec.validDays ?? defaultValidDays - (options.earlier ?? 0));
+  const times = validity(options.now, (lifetimeOf(spec) ?? LONGEST_DAYS) - (options.earlier ?? 0));
   const notAfter = Math.min(times.notAfter.getTime(), authority.notAfter);
   const { subject, usages, names } = await contentOf(spec);
   const certificate = await x509.X509CertificateGenerator.create({
@@ -91,8 +92,8 @@ function assertUsable(spec: CertificateSpec, authority: Signer): void {
       (value) => !/^(\*\.)?[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?)*$/i.test(value),
     );
     if (name !== undefined) return `has a DNS name that is none: ${name}`;
-    const days = spec.validDays ?? defaultValidDays;
-    if (!(days > 0) || days * DAY > 100 * 365 * DAY) return `is valid for ${days} days`;
+    const days = lifetimeOf(spec) ?? LONGEST_DAYS;
+    if (!(days > 0) || days > LONGEST_DAYS) return `is valid for ${days} days`;
     return undefined;
   })();
   if (problem !== undefined) throw bug(`The certificate ${spec.name} ${problem}`);

@@ -494,7 +494,9 @@ export async function openState(directory: string, options: StateOptions): Promi
       const key = `${host}/${spec.name}`;
       const pair = signsElsewhere(inventory.authorities[spec.authority])
         ? await signedElsewhere(key, spec)
-        : await issuing(async () => issueCertificate(spec, await signerOf(spec.authority), { now: now(), earlier: endsEarlier(key) }));
+        : await issuing(async () =>
+            issueCertificate(spec, await signerOf(spec.authority), { now: now(), earlier: endsEarlier(key, spec) }),
+          );
       const authorityGeneration = inventory.authorities[spec.authority]!.generation;
       const former = inventory.certificates[key];
       const endedSha256 = former && (former.notAfter <= now() ? former.certificateSha256 : former.endedSha256);

@@ -3,13 +3,18 @@ import { sha256Of } from '../base/digest.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { DAY } from '../base/time.ts';
 import { count } from '../base/words.ts';
+import { signsElsewhere } from './rotation.ts';
 import type { AuthorityRecord, CertificateSpec, Inventory, Issued, Requested } from './types.ts';
 
-/** One year for a leaf, at most. */
-export const defaultValidDays = 365;
+/** Stands for "no lifetime of its own" in the digests that inventories store. */
+const UNSPECIFIED_DAYS = 365;
 
-/** Days by which a leaf ends earlier, up to thirty, by `host/name`: those of several hosts never end in one minute. */
-export const endsEarlier = (key: string): number => (30 * createHash('sha256').update(key).digest().readUInt32BE()) / 2 ** 32;
+/** The longest lifetime in days; undefined: until the CA expires. */
+export const lifetimeOf = ({ validDays, maxDays }: CertificateSpec): number | undefined => validDays ?? maxDays;
+
+/** Days taken off `maxDays`, up to a twelfth and at most 30, so that hosts do not all expire at once. `key`: `host/name`. */
+export const endsEarlier = (key: string, { maxDays = 0 }: CertificateSpec): number =>
+  (Math.min(30, maxDays / 12) * createHash('sha256').update(key).digest().readUInt32BE()) / 2 ** 32;
 
 export interface CertificateQuestion {
   spec: CertificateSpec;
@@ -42,7 +47,8 @@ export function certificateStatus(question: CertificateQuestion): 'current' | { 
   if (hostKeySha256 !== issued.keySha256) return { issue: `differs from what was issued: ${spec.keyPath}` };
   const isKept = question.keepsSpecification && issued.issuedFor?.['authority'] === specFields(spec, authority.generation)['authority'];
   if (!isKept && issued.spec !== specDigest(spec, authority.generation)) return { issue: changeOf(spec, issued, authority.generation) };
-  return nearItsEnd(question, issued, authority);
+  const expiry = nearItsEnd(question, issued, authority);
+  return expiry !== 'current' || question.keepsSpecification ? expiry : otherLifetime(question, issued, authority);
 }
 
 /** What came back signed for exactly this, and is still good. `key`: as in the inventory. */
@@ -87,7 +93,7 @@ function content(spec: CertificateSpec, authorityGeneration: number): Record<str
     usages: set(spec.usages),
     'DNS names': set(spec.dnsNames),
     'IP addresses': set(spec.ipAddresses),
-    'days of validity': [spec.validDays ?? defaultValidDays],
+    'days of validity': [spec.validDays ?? UNSPECIFIED_DAYS],
   };
 }
 
@@ -113,10 +119,19 @@ function nearItsEnd(
   // Another certificate would end at the same moment, with its authority: that one must be replaced first.
   if (left > 0 && issued.notAfter >= authority.notAfter) return 'current';
   // A short-lived certificate would otherwise be due from its first moment.
-  const due = Math.min(renewBeforeDays, (spec.validDays ?? defaultValidDays) / 3) * DAY;
+  const due = Math.min(renewBeforeDays, ((lifetimeOf(spec) ?? Infinity) * 2) / 3) * DAY;
   if (left > due) return 'current';
   if (left <= 0) return { issue: `expired on ${new Date(issued.notAfter).toISOString().slice(0, 10)}` };
   return { issue: `expires in ${days(left / DAY)}` };
+}
+
+/** Whether it was issued under another setting of `pki.certificateDays`. */
+function otherLifetime({ spec, now }: CertificateQuestion, issued: Issued, authority: AuthorityRecord): 'current' | { issue: string } {
+  if (signsElsewhere(authority)) return 'current';
+  const most = lifetimeOf(spec);
+  if (most === undefined) return issued.notAfter < authority.notAfter ? { issue: 'expires before its CA' } : 'current';
+  // The extra day allows for operators whose clocks differ.
+  return issued.notAfter - now > (most + 1) * DAY ? { issue: `valid for more than ${count(most, 'day')}` } : 'current';
 }
 
 function days(left: number): string {

@@ -15,8 +15,10 @@ export interface CertificateSpec {
   certificatePath: string;
   keyPath: string;
   owner: string;
-  /** Days; default 365. */
+  /** A lifetime in days that belongs to this certificate, such as that of a kubeconfig. Without it and `maxDays`, it expires with its CA. */
   validDays?: number;
+  /** `pki.certificateDays`. Unlike `validDays`, a new value invalidates no signing request, because an external CA chooses the lifetime itself. */
+  maxDays?: number;
 }
 
 /** What the operator knows of something issued: never its bytes. Kept in the state directory. */

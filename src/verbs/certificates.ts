@@ -21,6 +21,8 @@ export interface CertificateStatus {
   ends?: string;
   /** Whole days from now; negative when it has ended. */
   days?: number;
+  /** ISO 8601: the kubelet renews this certificate automatically by then. Missing once that time has passed. */
+  renewedBy?: string;
   /** Of an authority that Slipway has not made: what its certificate calls it. */
   ca?: string;
   /** Of an authority: whether its certificates are signed where its key is, and not here. */
@@ -76,8 +78,9 @@ export async function certificates(open: OpenCluster): Promise<CertificatesRepor
       const wanted = certificatesOf(asFarAsKnown(context), host);
       const held = heldIn((await (await open.runner(host.name)).run(certificatesProbe(wanted))).stdout);
       return wanted.map((certificate) => {
-        const { path, notAfter } = held(certificate);
-        return { host: host.name, name: certificate.name, path, ...(notAfter === undefined ? {} : timed(notAfter)) };
+        const { path, notAfter, renewedBy = 0 } = held(certificate);
+        const automatic = renewedBy > now ? { renewedBy: new Date(renewedBy).toISOString() } : {};
+        return { host: host.name, name: certificate.name, path, ...(notAfter === undefined ? {} : timed(notAfter)), ...automatic };
       });
     });
   const all = [...known, ...(await Promise.all(onHosts)).flat()];
@@ -90,8 +93,8 @@ export async function certificates(open: OpenCluster): Promise<CertificatesRepor
 }
 
 /** Whether the cluster depends on it, and it is not there or has fewer days left. What was issued to people is meant to end. */
-export const needsRenewal = ({ host, name, days }: CertificateStatus, within: number): boolean =>
-  (host !== OPERATOR || name.startsWith('authority ')) && (days === undefined || days < within);
+export const needsRenewal = ({ host, name, days, renewedBy }: CertificateStatus, within: number): boolean =>
+  (host !== OPERATOR || name.startsWith('authority ')) && renewedBy === undefined && (days === undefined || days < within);
 
 const authority = (
   name: string,

@@ -17,16 +17,27 @@ export interface Held {
   path: string;
   /** When it ends, in milliseconds since 1970; undefined: the file is not there, or is no certificate. */
   notAfter: number | undefined;
+  /** For a certificate that the kubelet renews automatically: when it should have done so at the latest. */
+  renewedBy?: number;
 }
+
+/** A kubelet renews its certificate after 70 to 90 percent of the lifetime (client-go, util/certificate/certificate_manager.go). */
+const KUBELET_RENEWS_BY = 0.9;
 
 /** The inverse of the probe. What the kubelet has renewed by itself takes the place of what it was given. */
 export function heldIn(printed: string): (certificate: Placed) => Held {
-  const ends = new Map(printed.split(/^@/m).map((part) => [part.slice(0, part.indexOf('\n')), endOf(part)]));
+  const texts = textsIn(printed);
   return ({ name, certificatePath }) => {
-    const path = name === 'kubelet' && ends.get(KUBELET_IDENTITY) !== undefined ? KUBELET_IDENTITY : certificatePath;
-    return { path, notAfter: ends.get(path) };
+    const renewed = name === 'kubelet' ? firstIn(texts.get(KUBELET_IDENTITY)) : undefined;
+    if (renewed === undefined) return { path: certificatePath, notAfter: endOf(texts.get(certificatePath)) };
+    const [notBefore, notAfter] = [Date.parse(renewed.validFrom), Date.parse(renewed.validTo)];
+    return { path: KUBELET_IDENTITY, notAfter, renewedBy: notBefore + (notAfter - notBefore) * KUBELET_RENEWS_BY };
   };
 }
+
+/** What the probe printed of each file, by path. */
+export const textsIn = (printed: string): Map<string, string> =>
+  new Map(printed.split(/^@/m).map((part) => [part.slice(0, part.indexOf('\n')), part]));
 
 /** When the first certificate in a text ends, in milliseconds since 1970; undefined: there is none. */
 export function endOf(text = ''): number | undefined {

@@ -5,7 +5,7 @@ import { finding, type UpgradeCheck } from './rehearsal.ts';
 /** What they sign is to last that long. */
 const YEAR = 365 * DAY;
 
-/** An upgrade renews what daemons show each other, and cannot renew who signs it. */
+/** No certificate outlives its CA, and an upgrade does not rotate CAs. */
 export const authorities: UpgradeCheck = {
   id: 'authorities',
   title: 'No certificate authority ends within a year',

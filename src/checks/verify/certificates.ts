@@ -26,6 +26,8 @@ interface Ending {
   name: string;
   host: string | undefined;
   notAfter: number;
+  /** See Held. */
+  renewedBy?: number | undefined;
   /** The way to another one. */
   hint: string;
 }
@@ -49,7 +51,8 @@ export const certificates: VerifyCheck = {
             hint: ending.hint,
           }),
         ];
-      return left < SOON ? [warning(hosts, `the certificate ${ending.name} ends in ${count(left, 'day')}`, { hint: ending.hint })] : [];
+      const isDue = left < SOON && (ending.renewedBy ?? 0) < context.now;
+      return isDue ? [warning(hosts, `the certificate ${ending.name} ends in ${count(left, 'day')}`, { hint: ending.hint })] : [];
     });
     const first = all.reduce((a, b) => (b.notAfter < a.notAfter ? b : a));
     return verdict(findings, {
@@ -86,9 +89,9 @@ function endings(context: CheckContext): Ending[] {
   const leaves = asked(context).flatMap((host) => {
     const held = heldIn(context.seen(host)!);
     return wantedOn(context, host).flatMap((certificate) => {
-      const { path, notAfter } = held(certificate);
+      const { path, notAfter, renewedBy } = held(certificate);
       if (notAfter === undefined) return [];
-      return [{ name: certificate.name, host: host.name, notAfter, hint: wayToRenew(context, certificate, { path, notAfter }) }];
+      return [{ name: certificate.name, host: host.name, notAfter, renewedBy, hint: wayToRenew(context, certificate, { path, notAfter }) }];
     });
   });
   return [...authorities, ...leaves];

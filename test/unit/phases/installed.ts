@@ -37,7 +37,7 @@ function install(fresh: Context): { context: Context; states: Record<string, Hos
           generation: 1,
           certificateSha256: digest('1'),
           keySha256: digest('2'),
-          notAfter: fresh.now + 365 * 86_400_000,
+          notAfter: authority.notAfter,
           host,
           paths: spec,
         },

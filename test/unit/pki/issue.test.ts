@@ -67,10 +67,10 @@ describe('a certificate', () => {
     expect(leaf.subjectAltName).toBeUndefined();
   });
 
-  test('is valid for a year, and from five minutes ago for hosts whose clock is behind', async () => {
+  test('is valid until its CA expires, and from five minutes ago for hosts whose clock is behind', async () => {
     const { leaf } = await issue(spec());
     expect(Date.parse(leaf.validFrom)).toBe(Date.parse('2027-03-01T11:55:01Z'));
-    expect(Date.parse(leaf.validTo)).toBe(Date.parse('2027-03-01T12:00:01Z') + 365 * day);
+    expect(Date.parse(leaf.validTo)).toBe(pairs.get('kubernetes')!.notAfter);
   });
 
   test('ends no later than its authority', async () => {

@@ -136,12 +136,12 @@ describe('what is kept', () => {
     expect(status).toEqual({ issue: 'differs from what was issued: /etc/kubernetes/pki/apiserver.crt' });
   });
 
-  test('ends on another day on every host, and the same again when it is issued again', async () => {
+  test('with a limited lifetime ends on another day on every host, and the same again when it is issued again', async () => {
     const now = Date.UTC(2026, 11, 18);
     const state = await openState(directory, { cluster: 'prod', now: () => now });
     opened.push(state);
     await state.createAuthority('kubernetes');
-    const lasts = async (host: string): Promise<number> => ((await state.issue(host, spec())).notAfter - now) / 86_400_000;
+    const lasts = async (host: string): Promise<number> => ((await state.issue(host, spec({ maxDays: 365 }))).notAfter - now) / 86_400_000;
     const days = [await lasts('cp-1'), await lasts('cp-2'), await lasts('cp-3')];
     expect(new Set(days.map(Math.floor)).size).toBe(3);
     expect(days.every((each) => each > 335 && each < 365.1)).toBe(true);

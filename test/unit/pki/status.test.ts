@@ -25,7 +25,7 @@ function issuedFor(wanted: CertificateSpec, changes: Partial<Issued> = {}): Issu
 
 function status(changes: Partial<CertificateQuestion> = {}): ReturnType<typeof certificateStatus> {
   return certificateStatus({
-    spec: spec(),
+    spec: spec({ maxDays: 365 }),
     issued: issuedFor(spec()),
     authority,
     hostCertificateSha256: certificateSha256,
@@ -43,12 +43,17 @@ describe('a certificate is left alone', () => {
 
   test('when its names are the same in another order, or its files are to lie elsewhere', () => {
     const moved = spec({ ipAddresses: [...spec().ipAddresses].reverse(), certificatePath: '/elsewhere', owner: 'etcd' });
-    expect(status({ spec: moved })).toBe('current');
+    expect(status({ spec: { ...moved, maxDays: 365 } })).toBe('current');
   });
 
   test('when it ends with its authority, because another one would end no later', () => {
     const end = now + 10 * day;
     expect(status({ issued: issuedFor(spec(), { notAfter: end }), authority: { ...authority, notAfter: end } })).toBe('current');
+  });
+
+  test('when an external CA has chosen its lifetime', () => {
+    const { keySha256: _, ...external } = authority;
+    expect([spec(), spec({ maxDays: 90 })].map((wanted) => status({ spec: wanted, authority: external }))).toEqual(['current', 'current']);
   });
 
   test('right after it was issued, whatever was asked for', async () => {
@@ -91,6 +96,8 @@ describe('a certificate is issued', () => {
       { spec: spec({ organizations: ['a'], usages: ['client'] }) },
     ],
     ['specification changed: days of validity (was 365, now 90)', { spec: spec({ validDays: 90 }) }],
+    ['expires before its CA', { spec: spec() }],
+    ['valid for more than 90 days', { spec: spec({ maxDays: 90 }) }],
     ['expires in 60 days', { now: now + 305 * day }],
     ['expires in 1 day', { now: now + 363.5 * day }],
     ['expires in less than a day', { now: now + 364.5 * day }],
@@ -104,11 +111,11 @@ describe('a certificate is issued', () => {
     expect(status({ issued: before, spec: spec({ commonName: 'other' }) })).toEqual({ issue: 'specification changed' });
   });
 
-  test('when a short-lived one has less than a third of its days left', () => {
+  test('when a short-lived one has less than two thirds of its days left', () => {
     const short = spec({ validDays: 3 });
     const issued = issuedFor(short, { notAfter: now + 3 * day });
-    expect(status({ spec: short, issued, now: now + 1.9 * day })).toBe('current');
-    expect(status({ spec: short, issued, now: now + 2.1 * day })).toEqual({ issue: 'expires in less than a day' });
+    expect(status({ spec: short, issued, now: now + 0.9 * day })).toBe('current');
+    expect(status({ spec: short, issued, now: now + 1.1 * day })).toEqual({ issue: 'expires in 1 day' });
   });
 });
 

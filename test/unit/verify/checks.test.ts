@@ -8,7 +8,9 @@ import type { Cluster } from '../../../src/config/cluster.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { clusterOf, hosts } from '../preflight/hosts.ts';
-import { createAuthority } from '../../../src/pki/authorities.ts';
+import { createAuthority, signer } from '../../../src/pki/authorities.ts';
+import { issueCertificate } from '../../../src/pki/issue.ts';
+import { spec } from '../pki/specs.ts';
 import type { Inventory } from '../../../src/pki/types.ts';
 import { ask, context, NOW, quick, trialOf, type Situation } from './situation.ts';
 
@@ -498,6 +500,16 @@ describe('certificates', () => {
   ])('that a kubelet has renewed, with %i days left, are told the way', async (days, hint) => {
     const printed = { 'w-1': (await holding(days)).printed!['w-1']!.replace(/^@.*/, `@${KUBELET_IDENTITY}`) };
     expect(ask('certificates', { printed }).hint).toMatch(hint);
+  });
+
+  test.each([
+    [20, 'pass'],
+    [5, 'warn'],
+  ])('of 60 days that a kubelet renews automatically, with %i days left: %s', async (days, ok) => {
+    const now = NOW + (days - 60) * DAY;
+    const ca = await signer(await createAuthority('kubernetes', { cluster: 'c', now }));
+    const { certificatePem } = await issueCertificate(spec({ validDays: 60 }), ca, { now });
+    expect(ask('certificates', { printed: { 'w-1': `@${KUBELET_IDENTITY}\n${certificatePem}` } }).ok).toBe(ok);
   });
 });
 
