@@ -43,3 +43,6 @@ export function age(milliseconds: number): string {
   if (seconds < 48 * 3600) return `${Math.floor(seconds / 3600)} h`;
   return `${Math.floor(seconds / 86400)} days`;
 }
+
+/** Milliseconds since 1970 as `2027-03-01 12:00 UTC`. */
+export const minute = (time: number): string => `${new Date(time).toISOString().slice(0, 16).replace('T', ' ')} UTC`;

@@ -21,6 +21,10 @@ export interface KubeconfigOptions {
   /** One for each way to the API, the first is the current context; a lone one takes the cluster's name as its context. URLs with port. */
   servers: readonly KubeconfigServer[];
   user: string;
+  /** Groups that requests impersonate, together with the user. */
+  impersonatedGroups?: readonly string[];
+  /** The default namespace of its contexts. */
+  namespace?: string | undefined;
   /** PEM. */
   certificate: string;
   key: string;
@@ -28,7 +32,9 @@ export interface KubeconfigOptions {
 }
 
 /** The text of a kubeconfig with everything embedded: one context for each server, all with the same user; that of another user than the default is USER@NAME. */
-export function operatorKubeconfig({ cluster, servers, user, certificate, key, authority }: KubeconfigOptions): string {
+export function operatorKubeconfig(options: KubeconfigOptions): string {
+  const { cluster, servers, user, impersonatedGroups = [], namespace, certificate, key, authority } = options;
+  const impersonation = impersonatedGroups.length === 0 ? {} : { as: user, 'as-groups': impersonatedGroups };
   if (servers.length === 0) throw bug('A kubeconfig needs a server');
   const names = servers.map(({ name }) => (servers.length === 1 ? cluster : `${cluster}-${name}`));
   // Two clusters merged into one file must not share a user.
@@ -45,8 +51,13 @@ export function operatorKubeconfig({ cluster, servers, user, certificate, key, a
         'certificate-authority-data': base64(authority),
       },
     })),
-    users: [{ name: qualifiedUser, user: { 'client-certificate-data': base64(certificate), 'client-key-data': base64(key) } }],
-    contexts: names.map((name) => ({ name: contextOf(name), context: { cluster: name, user: qualifiedUser } })),
+    users: [
+      { name: qualifiedUser, user: { 'client-certificate-data': base64(certificate), 'client-key-data': base64(key), ...impersonation } },
+    ],
+    contexts: names.map((name) => ({
+      name: contextOf(name),
+      context: { cluster: name, user: qualifiedUser, ...(namespace === undefined ? {} : { namespace }) },
+    })),
     'current-context': contextOf(names[0]!),
     preferences: {},
   };
@@ -78,7 +89,7 @@ export function mergeKubeconfig(text: string, addition: string, file: string): s
     const names = entries.map((entry) => entry.get('name'));
     for (const entry of entries) {
       const own = Object.entries(before[key].get(entry.get('name')) ?? {}).filter(([field]) => OWN_FIELDS.includes(field));
-      for (const [field, value] of own) entry.setIn([SINGULAR[key], field], value);
+      for (const [field, value] of own) if (!entry.hasIn([SINGULAR[key], field])) entry.setIn([SINGULAR[key], field], value);
     }
     list.items = [...list.items.filter((entry) => !names.includes(entry.get('name'))), ...entries];
     // An empty list is written in brackets.

@@ -5,9 +5,9 @@ import { flagReplacing } from '../components/kube-apiserver.ts';
 import { isControlPlane } from '../components/topology.ts';
 import type { LocalHandler } from '../engine/materials.ts';
 import { runPipeline, together, type Finish } from '../engine/pipeline.ts';
-import { OPERATOR } from '../engine/step.ts';
 import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
 import { advance } from '../phases/context/operator.ts';
+import { issuedToPeople } from '../pki/people.ts';
 import { isInUse, isSecret, rotatableName, settledAt, signsElsewhere, stageOf, type Rotatable } from '../pki/rotation.ts';
 import type { AuthorityRecord } from '../pki/types.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -220,8 +220,6 @@ const acceptedUntil = ({ state }: OpenCluster): number =>
   (settledAt(state.inventory(), 'service-account.key') ?? Date.now()) + TOKENS_REPLACED;
 
 /** Names in kubeconfigs that were made here, and are still good. */
-function credentials({ state }: OpenCluster): string[] {
-  return Object.entries(state.inventory().certificates).flatMap(([key, { notAfter }]) =>
-    key.startsWith(`${OPERATOR}/`) && notAfter > Date.now() ? [key.slice(OPERATOR.length + 1)] : [],
-  );
-}
+const credentials = ({ state }: OpenCluster): string[] => [
+  ...new Set(issuedToPeople(state.inventory(), Date.now()).map(({ user }) => user)),
+];

@@ -1,7 +1,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf, SlipwayError } from '../../base/errors.ts';
-import { count, list } from '../../base/words.ts';
+import { count, list, minute } from '../../base/words.ts';
 import { rotatableName, rotatedSecrets, type Rotatable } from '../../pki/rotation.ts';
 import { authorities } from '../../pki/types.ts';
 import { certificates, needsRenewal } from '../../verbs/certificates.ts';
@@ -157,7 +157,7 @@ const firstOf = (waitsFor: NonNullable<Rotated['waitsFor']>, took: string): stri
   }`;
 
 const newKubeconfigs = (refused: readonly string[]): string[] =>
-  refused.length > 0 ? [`New kubeconfigs for ${list(refused)}: slipway kubeconfig --user NAME`] : [];
+  refused.length > 0 ? [`New kubeconfigs for ${list(refused)}: slipway kubeconfig, for other people with --user NAME --role ROLE`] : [];
 
 const leftAlone = (names: readonly string[]): string[] =>
   names.length > 0
@@ -207,5 +207,3 @@ function rotating(verb: string, among: readonly Rotatable[]): Handler {
     });
   };
 }
-
-const minute = (time: number): string => `${new Date(time).toISOString().slice(0, 16).replace('T', ' ')} UTC`;

@@ -2,10 +2,9 @@ import { mkdir, readFile, stat } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import writeFileAtomic from 'write-file-atomic';
-import { isCode, isSlipwayError, messageOf, SlipwayError } from '../../base/errors.ts';
-import { clusterAdmins } from '../../components/groups.ts';
-import { clientCertificate } from '../../components/kubernetes-client.ts';
-import { API_PORT, controlPlanes } from '../../components/topology.ts';
+import { isCode, messageOf, SlipwayError } from '../../base/errors.ts';
+import { minute } from '../../base/words.ts';
+import { API_PORT, apiNames, controlPlanes } from '../../components/topology.ts';
 import { isIPv4, isIPv6, rangeOf } from '../../config/addresses.ts';
 import type { Cluster } from '../../config/cluster.ts';
 import {
@@ -16,18 +15,24 @@ import {
   refuseTakenNames,
   type KubeconfigServer,
 } from '../../pki/kubeconfig.ts';
-import type { CertificateSpec } from '../../pki/types.ts';
 import { targetsOf } from '../../verbs/open/targets.ts';
+import { adminCredential, userCredential } from '../../verbs/users/credential.ts';
+import { openRbac } from '../../verbs/users/rbac.ts';
 import { lastWords, type Io } from '../io.ts';
 import { exitCodes } from '../result/exit-code.ts';
+import { nextCommand } from '../result/next-command.ts';
+import { rightsText } from '../result/users-text.ts';
 import { withSession } from '../run/session.ts';
 import type { Handler } from './command.ts';
+import { accessOption, expiresOption, serverOption } from './kubeconfig-options.ts';
 import { globalOptions } from './options.ts';
 import { document } from '../writer.ts';
 
-/** Issues a credential from the state directory alone: no host is asked. */
+/** Writes a kubeconfig: the operator's own without connecting to any host, or a revocable one with its bindings. */
 export const kubeconfig: Handler = async ({ options: given }, io) => {
-  const spec = specOf(given);
+  const options = globalOptions(given);
+  const [access, validDays, server] = [accessOption(given), expiresOption(given), serverOption(given)];
+  const user = access?.user ?? DEFAULT_USER;
   const [file, ...behind] = filesOf(given, io);
   // Standard error is what CI systems keep and show: no place for a key.
   if (file === undefined && given['events'] === '-')
@@ -36,41 +41,54 @@ export const kubeconfig: Handler = async ({ options: given }, io) => {
       category: 'usage',
       hint: 'write one of them to a file: --out FILE, or --events FILE',
     });
-  return withSession('kubeconfig', { options: globalOptions(given), io }, async ({ cluster, state }) => {
+  return withSession('kubeconfig', { options, io }, async (session) => {
+    const { cluster, state } = session;
     if (!state.inventory().authorities.kubernetes) {
       throw new SlipwayError(`cluster ${cluster.name} has no certificate authority yet`, {
         code: 'NOT_INSTALLED',
         category: 'usage',
-        hint: 'install it first: slipway apply',
+        hint: 'install it first: slipway apply. If it is installed and its state directory is missing: slipway state pull, or slipway state recover',
       });
     }
     const before = file === undefined ? undefined : await textOf(file);
-    if (before !== undefined && given['merge'] !== true && spec.commonName !== DEFAULT_USER)
-      refuseOtherUsers(before, spec.commonName, file!);
-    const { certificatePem, keyPem, notAfter } = await state.issue('operator', spec).catch(async (error: unknown) => {
-      // The next `certs requests` writes it.
-      if (isSlipwayError(error) && error.code === 'CERTIFICATES_UNSIGNED') await state.request('operator', spec);
-      throw error;
-    });
-    const { endpoint } = cluster.api;
+    if (before !== undefined && given['merge'] !== true && user !== DEFAULT_USER) refuseOtherUsers(before, user, file!);
+    const credential = access
+      ? await userCredential({ state, rbac: await openRbac(session) }, access, validDays)
+      : await adminCredential(state, validDays);
     const text = operatorKubeconfig({
       cluster: cluster.name,
-      servers: endpoint === 'node-local' ? await apiServers(cluster) : [{ name: 'api', url: `https://${endpoint.host}:${endpoint.port}` }],
-      user: spec.commonName,
-      certificate: certificatePem,
-      key: keyPem,
+      servers: await serversOf(cluster, server),
+      user,
+      impersonatedGroups: credential.impersonatedGroups,
+      namespace: access?.namespace,
+      certificate: credential.certificatePem,
+      key: credential.keyPem,
       authority: await state.authorityCertificate('kubernetes'),
     });
     for (const other of behind) refuseTakenNames(await readFile(other, 'utf8').catch(() => ''), text, other);
+    const merged = before === undefined ? text : mergeKubeconfig(before, text, file!);
+    await credential.activate();
+    await session.settleDisplay();
     if (file === undefined) io.stdout.write(document(text));
-    else await write(file, before === undefined ? text : mergeKubeconfig(before, text, file), before);
-    lastWords(
-      io,
-      `${file === undefined ? '' : `Written to ${file}. `}It is ${spec.commonName}'s until ${new Date(notAfter).toISOString().slice(0, 16).replace('T', ' ')} UTC.\n`,
-    );
+    else await write(file, merged, before);
+    const lines = [
+      `${file === undefined ? '' : `Written to ${file}. `}Kubeconfig for ${user}, valid until ${minute(credential.notAfter)}:`,
+      ...rightsText(credential.rights),
+      access
+        ? `To revoke it: ${nextCommand(['users', 'revoke', user], options)}`
+        : 'It cannot be revoked. For other people, use --user NAME --role ROLE.',
+    ];
+    lastWords(io, `${lines.join('\n')}\n`);
     return exitCodes.ok;
   });
 };
+
+/** `server`: a URL that leads to the API servers, such as a tunnel or a load balancer. */
+async function serversOf(cluster: Cluster, server: URL | undefined): Promise<KubeconfigServer[]> {
+  if (server) return [{ name: 'api', url: server.origin, tlsName: apiNames(cluster).includes(server.hostname) ? undefined : 'kubernetes' }];
+  const { endpoint } = cluster.api;
+  return endpoint === 'node-local' ? apiServers(cluster) : [{ name: 'api', url: `https://${endpoint.host}:${endpoint.port}` }];
+}
 
 /** A host's `address` is for SSH: it may be an alias of ssh_config, or the near end of a forwarded port, and kubectl knows of neither. */
 async function apiServers(cluster: Cluster): Promise<KubeconfigServer[]> {
@@ -86,33 +104,6 @@ async function apiServers(cluster: Cluster): Promise<KubeconfigServer[]> {
 
 function isLoopback(address: string): boolean {
   return isIPv4(address) ? rangeOf(address) === 'loopback' : ['localhost', '::1'].includes(address);
-}
-
-const DAY = 24;
-
-/** What the certificate says of its owner: it cannot be taken back before it ends, so that it ends soon. */
-function specOf(given: Readonly<Record<string, unknown>>): CertificateSpec {
-  const user = (given['user'] as string | undefined) ?? DEFAULT_USER;
-  const groups = (given['group'] as string[] | undefined) ?? [clusterAdmins];
-  const reserved = [user, ...groups].find((name) => name.startsWith('system:') || !/^[^\s\p{C}]{1,64}$/u.test(name));
-  if (reserved !== undefined)
-    throw invalid(
-      `${JSON.stringify(reserved)} cannot be the name of a person or a group`,
-      'one word of at most 64 characters; what begins with system: is Kubernetes’ own, and its rights cannot be withdrawn',
-    );
-  const validDays = hoursOf((given['expires'] as string | undefined) ?? '24h') / DAY;
-  return { ...clientCertificate({ name: user, user, groups }), validDays };
-}
-
-function hoursOf(text: string): number {
-  const [, count, unit] = /^(\d{1,5})(h|d)$/.exec(text) ?? [];
-  const hours = Number(count) * (unit === 'd' ? DAY : 1);
-  if (hours > 0 && hours <= 3650 * DAY) return hours;
-  throw invalid(`--expires wants hours or days, not ${text}`, 'for instance --expires 8h or --expires 30d');
-}
-
-function invalid(message: string, hint: string): SlipwayError {
-  return new SlipwayError(message, { code: 'OPTION_INVALID', category: 'usage', hint });
 }
 
 /** The first is written; none: standard output. With --merge all that kubectl reads: an entry of the first hides those of its name in the others. */

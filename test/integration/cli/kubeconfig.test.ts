@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { parse } from 'yaml';
@@ -36,8 +36,9 @@ const certificateOf = (text: string): X509Certificate =>
   new X509Certificate(Buffer.from(parse(text).users[0].user['client-certificate-data'], 'base64'));
 
 test('a kubeconfig is for an administrator and ends within a day', async () => {
-  const { code, out } = await kubeconfig();
+  const { code, out, err } = await kubeconfig();
   const certificate = certificateOf(out);
+  expect(err).toContain('cluster-admin in all namespaces: may do anything');
   expect([code, certificate.subject]).toEqual([0, 'O=slipway:cluster-admins\nCN=admin']);
   expect(Date.parse(certificate.validTo) - Date.now()).toBeLessThanOrEqual(24 * 3_600_000 + 1_000);
 });
@@ -64,13 +65,13 @@ test.each([
 });
 
 test('with --merge it goes where kubectl looks, for nobody else to read, beside what is there', async () => {
-  await kubeconfig('--merge', '--user', 'anna', '--group', 'developers', '--group', 'testers', '--expires', '30d');
   const path = join(directory, '.kube/config');
-  const first = await readFile(path, 'utf8');
-  expect(certificateOf(first).subject).toBe('O=developers\nO=testers\nCN=anna');
+  const first = 'users: [{ name: other, user: { token: t } }]\n';
+  await mkdir(dirname(path));
+  await writeFile(path, first);
   const { code, out } = await kubeconfig('--merge');
   expect([code, out]).toEqual([0, '']);
-  expect(parse(await readFile(path, 'utf8')).users.map(({ name }: { name: string }) => name)).toEqual(['prod-anna', 'prod-admin']);
+  expect(parse(await readFile(path, 'utf8')).users.map(({ name }: { name: string }) => name)).toEqual(['other', 'prod-admin']);
   expect(await readFile(`${path}.before`, 'utf8')).toBe(first);
   for (const one of [path, `${path}.before`]) expect((await stat(one)).mode & 0o777).toBe(0o600);
 });
@@ -95,6 +96,9 @@ test('a file that is no kubeconfig stays as it is, and names and times that cann
   for (const words of [
     ['--group', 'system:masters'],
     ['--user', 'a b'],
+    ['--user', 'bob', '--group', 'ops', '--namespace', 'shop'],
+    ['--user', 'bob', '--role', 'view', '--namespace', 'No such'],
+    ['--server', 'http://10.0.0.11'],
     ['--expires', '0h'],
     ['--expires', 'soon'],
   ])
@@ -106,29 +110,40 @@ test('where the authority has its key elsewhere, the request is written with the
   const state = await openState(stateDirectory(file, 'prod'), { cluster: 'prod' });
   await state.useAuthority('kubernetes', await givenAuthority('kubernetes', { certificate: acme.root.certificate }, Date.now()));
   await state.close();
-  expect(await kubeconfig('--user', 'anna')).toMatchObject({ code: 5, err: expect.stringMatching(/operator\/anna.*\n.*certs requests/) });
+  expect(await kubeconfig()).toMatchObject({ code: 5, err: expect.stringMatching(/operator\/admin.*\n.*certs requests/) });
   const [request] = (await (await openState(state.directory, { cluster: 'prod' })).openRequests()).values();
-  const signed = join(directory, 'anna.crt');
+  const signed = join(directory, 'admin.crt');
   await writeFile(signed, await acme.sign(request!, acme.root));
   const io = fakeIo({ interactive: false, env });
   expect([await main(['certs', 'import', '-f', file, signed], io), io.err()]).toEqual([
     0,
     expect.stringContaining('Taken: 1 certificate.'),
   ]);
-  const { code, out } = await kubeconfig('--user', 'anna');
+  const { code, out } = await kubeconfig();
   expect([code, certificateOf(out).issuer]).toEqual([0, 'C=DE\nO=Acme\nCN=Acme Root']);
   const key = createPrivateKey(Buffer.from(parse(out).users[0].user['client-key-data'], 'base64'));
   expect(certificateOf(out).checkPrivateKey(key)).toBe(true);
 });
 
-test('a file for somebody else does not have the key of the administrator, unless that is asked for', async () => {
-  const [mine, hers] = [join(directory, 'kubeconfig'), join(directory, 'anna.yaml')];
+test('a file for another user must not have the key of the administrator', async () => {
+  const mine = join(directory, 'kubeconfig');
   await kubeconfig('--out', mine);
   const before = await readFile(mine, 'utf8');
-  expect(await kubeconfig('--out', mine, '--user', 'anna')).toMatchObject({ code: 5, err: expect.stringContaining('[KUBECONFIG_SHARED]') });
+  const refused = await kubeconfig('--out', mine, '--user', 'anna', '--role', 'view');
+  expect(refused).toMatchObject({ code: 5, err: expect.stringContaining('[KUBECONFIG_SHARED]') });
   expect(await readFile(mine, 'utf8')).toBe(before);
-  for (const words of [[mine, '--merge'], [hers], [hers]]) expect((await kubeconfig('--user', 'anna', '--out', ...words)).code).toBe(0);
-  const theirs = join(directory, 'ci.yaml');
-  await kubeconfig('--user', 'gitlab-ci', '--out', theirs);
-  expect(await kubeconfig('--user', 'ci', '--out', theirs)).toMatchObject({ code: 5, err: expect.stringContaining('[KUBECONFIG_SHARED]') });
+});
+
+test('a user without a role or a group is refused, and nothing is issued', async () => {
+  expect(await kubeconfig('--user', 'bob', '--expires', '3650d')).toMatchObject({
+    code: 3,
+    out: '',
+    err: expect.stringContaining('--user needs --role or --group'),
+  });
+  expect((await openState(stateDirectory(file, 'prod'), { cluster: 'prod' })).inventory().certificates).toEqual({});
+});
+
+test('--server replaces the address, and the certificate is still verified', async () => {
+  const { out } = await kubeconfig('--server', 'https://localhost:16443');
+  expect(parse(out).clusters).toMatchObject([{ cluster: { server: 'https://localhost:16443', 'tls-server-name': 'kubernetes' } }]);
 });

@@ -1,0 +1,31 @@
+import { OPERATOR } from '../engine/step.ts';
+import { accepted } from './rotation.ts';
+import type { AuthorityRecord, Inventory } from './types.ts';
+
+/** User names have no spaces, so the record of a revocable certificate never replaces that of another kind. */
+const REVOCABLE = 'user ';
+
+/** The name under which the inventory records a certificate whose rights come from a grant. */
+export const revocableName = (user: string): string => `${REVOCABLE}${user}`;
+
+export interface IssuedToPerson {
+  user: string;
+  /** Otherwise the certificate itself names the user's groups, and only a new CA invalidates it. */
+  revocable: boolean;
+  groups: string[];
+  /** Milliseconds since 1970. */
+  notAfter: number;
+}
+
+/** The newest kubeconfig certificate of each kind for each user, if the cluster still accepts it. */
+export function issuedToPeople({ authorities: { kubernetes }, certificates }: Inventory, now: number): IssuedToPerson[] {
+  const trusted = kubernetes ? accepted<AuthorityRecord>(kubernetes).map(({ generation }) => `kubernetes ${generation}`) : [];
+  return Object.entries(certificates).flatMap(([key, { notAfter, issuedFor: { authority, organizations = '' } = {} }]) => {
+    if (!key.startsWith(`${OPERATOR}/`) || notAfter <= now || (authority !== undefined && !trusted.includes(authority))) return [];
+    const name = key.slice(OPERATOR.length + 1);
+    const revocable = name.startsWith(REVOCABLE);
+    return [
+      { user: revocable ? name.slice(REVOCABLE.length) : name, revocable, groups: organizations.split(' ').filter(Boolean), notAfter },
+    ];
+  });
+}
