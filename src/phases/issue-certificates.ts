@@ -9,7 +9,7 @@ import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { OPERATOR, type Desired } from '../engine/step.ts';
 import { answerTo, certificateStatus, specDigest } from '../pki/status.ts';
-import { nextSigner, rotatableName, signsElsewhere, sourcesOf, stageOf, type Rotatable, type Stage } from '../pki/rotation.ts';
+import { issuerOf, nextSigner, rotatableName, signsElsewhere, sourcesOf, stageOf, type Rotatable, type Stage } from '../pki/rotation.ts';
 import { authorities as all, type Authority, type AuthorityRecord, type CertificateSpec, type Inventory } from '../pki/types.ts';
 import { leftCutOff } from '../view/cut-off.ts';
 import { identityEnds } from '../view/kubelet-identity.ts';
@@ -205,6 +205,8 @@ function answered(context: Context, host: Host, spec: CertificateSpec): 'no' | '
 
 /** Whether this plan could not issue a certificate, because its authority has its key elsewhere and has not signed it. */
 export function lacksSignature(context: Context, host: Host, spec: CertificateSpec): boolean {
+  // The successor of a lost CA signs in its place.
+  if (issuerOf(context.inventory, spec.authority) !== context.inventory.authorities[spec.authority]) return false;
   const enough = context.renewing?.has(`${host.name}/${spec.name}`) ? ['anew'] : ['before', 'anew'];
   return signedElsewhere(context, spec.authority) && !enough.includes(answered(context, host, spec));
 }

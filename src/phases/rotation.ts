@@ -35,7 +35,9 @@ export const rotation: Phase<Context> = {
         lane: 'api',
       });
     const served = controlPlanes(context.cluster).map((host) => servesStep(host, kubeApiserver));
-    if (READ_BY_SERVICES.some(isDropped) || replacesEnded(context, 'kubernetes'))
+    // A CA whose key is lost cannot cross-sign its successor, so the services must have read both.
+    const switchesFromLost = goesOn(context, ['kubernetes'], ['use']) && context.inventory.authorities.kubernetes?.recovered === true;
+    if (READ_BY_SERVICES.some(isDropped) || switchesFromLost || replacesEnded(context, 'kubernetes'))
       steps.push({
         id: stepId(observer.name, 'rotation', 'services'),
         host: observer.name,

@@ -13,6 +13,7 @@ const authority = z.object({
   certificateSha256: sha256Hex,
   keySha256: sha256Hex.optional(),
   bridgeSha256: sha256Hex.optional(),
+  recovered: z.literal(true).optional(),
   ca: z.object({ name: z.string(), sha256: sha256Hex }).optional(),
   notAfter: time,
 });
@@ -93,7 +94,7 @@ export function damaged(what: string, file: string, cause?: unknown): SlipwayErr
     category: 'refused',
     where: { file },
     cause,
-    hint: 'Restore the whole directory from a copy. Without its keys no certificate of this cluster can be renewed.',
+    hint: 'Restore the whole directory from a copy. If there is none, move the directory away and run slipway state recover.',
   });
 }
 

@@ -20,7 +20,8 @@ export interface IssuedToPerson {
 /** The newest kubeconfig certificate of each kind for each user, if the cluster still accepts it. */
 export function issuedToPeople({ authorities: { kubernetes }, certificates }: Inventory, now: number): IssuedToPerson[] {
   const trusted = kubernetes ? accepted<AuthorityRecord>(kubernetes).map(({ generation }) => `kubernetes ${generation}`) : [];
-  return Object.entries(certificates).flatMap(([key, { notAfter, issuedFor: { authority, organizations = '' } = {} }]) => {
+  return Object.entries(certificates).flatMap(([key, { notAfter, issuedFor = {} }]) => {
+    const { authority, organizations = '' }: Partial<Record<string, string>> = issuedFor;
     if (!key.startsWith(`${OPERATOR}/`) || notAfter <= now || (authority !== undefined && !trusted.includes(authority))) return [];
     const name = key.slice(OPERATOR.length + 1);
     const revocable = name.startsWith(REVOCABLE);

@@ -55,6 +55,27 @@ export function nextSigner({ authorities }: Inventory, name: Authority): Authori
   return authority?.other && nextStage(authority) === 'use' ? authority.other : authority;
 }
 
+/** The CA that signs now. One whose key is lost cannot, so its successor does as soon as there is one. */
+export function issuerOf(inventory: Inventory, name: Authority): AuthorityRecord | undefined {
+  const authority = inventory.authorities[name];
+  return authority?.recovered && signsElsewhere(authority) ? nextSigner(inventory, name) : authority;
+}
+
+/** The CAs that `state recover` has not finished replacing. */
+export const beingRecovered = ({ authorities }: Inventory): Authority[] =>
+  all.filter((name) => authorities[name]?.recovered ?? authorities[name]?.other?.recovered);
+
+/**
+ * A kubelet replaces the token of a pod when it is a day old, whatever its life is.
+ *
+ * @see https://kubernetes.io/docs/concepts/storage/projected-volumes/#serviceaccounttoken
+ */
+const TOKENS_REPLACED = 25 * 60 * 60 * 1000;
+
+/** From when the previous ServiceAccount key can be dropped. Times are milliseconds since 1970. */
+export const tokensReplacedAt = (inventory: Inventory, now: number): number =>
+  (settledAt(inventory, 'service-account.key') ?? now) + TOKENS_REPLACED;
+
 /** Takes it one stage further. `made`: the new one, for `add`. */
 export function advanced<T extends { generation: number }>({ other, ...current }: Rotating<T>, now: number, made?: T): Rotating<T> {
   const record = current as unknown as T;

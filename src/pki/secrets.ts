@@ -1,4 +1,4 @@
-import { createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes } from 'node:crypto';
+import { createPublicKey, generateKeyPairSync, randomBytes } from 'node:crypto';
 
 /** Secrets of the cluster that Slipway makes itself. */
 export type SecretName = 'encryption-key' | 'service-account.key';
@@ -11,6 +11,5 @@ export const makers: Readonly<Record<SecretName, () => string>> = {
     generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
 };
 
-/** PEM, of a private key. */
-export const publicKeyOf = (key: Buffer): string =>
-  createPublicKey(createPrivateKey(key)).export({ type: 'spki', format: 'pem' }).toString();
+/** PEM, of a private or a public key. */
+export const publicKeyOf = (key: Buffer): string => createPublicKey(key).export({ type: 'spki', format: 'pem' }).toString();

@@ -13,8 +13,8 @@ import { lockDirectory } from './lock.ts';
 import { makePrivateDirectory, removeTemporaryFiles, writePrivateFile } from './private-files.ts';
 import { makers, type SecretName } from './secrets.ts';
 import { answersIn, requestCertificate } from './requests.ts';
-import { accepted, advanced, isInUse, isSecret, nextSigner, nextStage, signsElsewhere, type Rotatable } from './rotation.ts';
-import { answerTo, endsEarlier, specDigest, specFields, unsigned } from './status.ts';
+import { accepted, advanced, isInUse, isSecret, issuerOf, nextSigner, nextStage, signsElsewhere, type Rotatable } from './rotation.ts';
+import { answerTo, endsEarlier, keyLost, specDigest, specFields, unsigned } from './status.ts';
 import {
   authorityFile,
   changedMeanwhile,
@@ -70,6 +70,8 @@ export interface State {
   secretDocument(name: string, make: () => Made): Promise<Buffer>;
   /** Issues a certificate, records it in the inventory, and returns it. Many calls at once cost few writes. */
   issue(host: string, spec: CertificateSpec): Promise<IssuedPair>;
+  /** Records certificates that hosts already have, by `host/name`. */
+  recordCertificates(found: Readonly<Record<string, Issued>>): Promise<void>;
   /** Issues a certificate that nobody needs after this run: it is recorded nowhere. */
   lend(spec: CertificateSpec): Promise<IssuedPair>;
   /**
@@ -399,6 +401,7 @@ export async function openState(directory: string, options: StateOptions): Promi
   }
 
   async function signedElsewhere(key: string, spec: CertificateSpec): Promise<IssuedPair> {
+    if (recordOf(spec.authority).recovered) throw keyLost(spec.authority);
     const answer = answerTo(inventory, { key, spec, signer: recordOf(spec.authority), now: now() });
     if (answer === undefined) throw unsigned([key]);
     const certificate = await readChecked(at(requestFile(key, answer.generation, 'crt')), answer.certificateSha256);
@@ -451,8 +454,8 @@ export async function openState(directory: string, options: StateOptions): Promi
     const loading = (async () =>
       signer({
         name,
-        certificatePem: await authorityText(name, 'crt'),
-        keyPem: await authorityText(name, 'key'),
+        certificatePem: await authorityText(name, 'crt', issuerOf(inventory, name)),
+        keyPem: await authorityText(name, 'key', issuerOf(inventory, name)),
         bridgePem: await bridgeOf(name),
       }))();
     signers.set(name, loading);
@@ -492,7 +495,7 @@ export async function openState(directory: string, options: StateOptions): Promi
     issue: async (host, spec) => {
       await ready();
       const key = `${host}/${spec.name}`;
-      const pair = signsElsewhere(inventory.authorities[spec.authority])
+      const pair = signsElsewhere(issuerOf(inventory, spec.authority))
         ? await signedElsewhere(key, spec)
         : await issuing(async () =>
             issueCertificate(spec, await signerOf(spec.authority), { now: now(), earlier: endsEarlier(key, spec) }),
@@ -516,6 +519,11 @@ export async function openState(directory: string, options: StateOptions): Promi
       await record();
       return pair;
     },
+    recordCertificates: (found) =>
+      inTurn(async () => {
+        await ready();
+        await replace({ ...inventory, certificates: { ...inventory.certificates, ...found } });
+      }),
     lend: async (spec) => issueCertificate(spec, await signerOf(spec.authority), { now: now() }),
     issued: (host, name) => fresh.get(`${host}/${name}`),
     advance: (names, documents) =>

@@ -4,7 +4,7 @@ import { SlipwayError } from '../base/errors.ts';
 import { DAY } from '../base/time.ts';
 import { count } from '../base/words.ts';
 import { signsElsewhere } from './rotation.ts';
-import type { AuthorityRecord, CertificateSpec, Inventory, Issued, Requested } from './types.ts';
+import type { Authority, AuthorityRecord, CertificateSpec, Inventory, Issued, Requested } from './types.ts';
 
 /** Stands for "no lifetime of its own" in the digests that inventories store. */
 const UNSPECIFIED_DAYS = 365;
@@ -73,6 +73,13 @@ export const unsigned = (names: readonly string[], early: readonly string[] = []
       hint: `${['slipway certs requests', ...early].join(' ')} writes the requests; slipway certs import FILE... takes what was signed; then run this again`,
     },
   );
+
+export const keyLost = (name: Authority): SlipwayError =>
+  new SlipwayError(`no certificate can be issued: the key of the ${name} CA is lost, and its replacement has not begun`, {
+    code: 'RECOVERY_UNFINISHED',
+    category: 'refused',
+    hint: 'run slipway state recover again',
+  });
 
 /** sha256 (hex) of everything that the bytes of a certificate depend on; where the files go is not part of it. */
 export function specDigest(spec: CertificateSpec, authorityGeneration: number): string {

@@ -46,6 +46,8 @@ export interface AuthorityRecord {
   keySha256?: string;
   /** Of the same authority as others have signed it: see createAuthority and adoptAuthority. */
   bridgeSha256?: string;
+  /** Read from the hosts by `state recover`, which replaces it. Without `keySha256`, its key is lost. */
+  recovered?: true;
   /** Where somebody else has made it: what people call it, and the sha256 of the certificate that they gave. */
   ca?: { name: string; sha256: string };
   /** Milliseconds since 1970. */

@@ -8,7 +8,7 @@ import { runPipeline, together, type Finish } from '../engine/pipeline.ts';
 import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
 import { advance } from '../phases/context/operator.ts';
 import { issuedToPeople } from '../pki/people.ts';
-import { isInUse, isSecret, rotatableName, settledAt, signsElsewhere, stageOf, type Rotatable } from '../pki/rotation.ts';
+import { isInUse, isSecret, rotatableName, settledAt, signsElsewhere, stageOf, tokensReplacedAt, type Rotatable } from '../pki/rotation.ts';
 import type { AuthorityRecord } from '../pki/types.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying, type Wanted } from './planning.ts';
@@ -20,6 +20,8 @@ export interface RotateOptions {
   among: readonly Rotatable[];
   /** Tokens that the former service-account key has signed may end before pods have new ones. No key of before is left then, whatever was begun. */
   endTokens?: boolean;
+  /** Whether to stop before a `kubernetes` CA signs that the previous one could not cross-sign. Default: true. */
+  waitsForPods?: boolean;
   confirm: Confirm;
 }
 
@@ -38,17 +40,11 @@ export interface Rotated {
 }
 
 /**
- * A kubelet replaces the token of a pod when it is a day old, whatever its life is.
- *
- * @see https://kubernetes.io/docs/concepts/storage/projected-volumes/#serviceaccounttoken
- */
-const TOKENS_REPLACED = 25 * 60 * 60 * 1000;
-
-/**
  * Replaces authorities and keys while all of them are in use: see pki/rotation.ts. The state directory has the stage, and the next one begins when all hosts are
  * as that says: so a run that ended anywhere is gone on with.
  */
-export async function rotate(open: OpenCluster, { names, among: all, endTokens = false, confirm }: RotateOptions): Promise<Rotated> {
+export async function rotate(open: OpenCluster, options: RotateOptions): Promise<Rotated> {
+  const { names, among: all, endTokens = false, waitsForPods = true, confirm } = options;
   const { state, emit } = open;
   const stage = (name: Rotatable): ReturnType<typeof stageOf> => stageOf(state.inventory(), name);
   if (!isInUse(state.inventory()))
@@ -102,7 +98,7 @@ export async function rotate(open: OpenCluster, { names, among: all, endTokens =
   };
   // Pods that have read the former authority alone would not believe the new one: they need a moment in which both are accepted.
   const isUnvouched = (name: Rotatable): boolean =>
-    name === 'kubernetes' && stage(name) === 'use' && signsElsewhere(state.inventory().authorities[name]);
+    waitsForPods && name === 'kubernetes' && stage(name) === 'use' && signsElsewhere(state.inventory().authorities[name]);
   const hasTokens = (name: Rotatable): boolean => name === 'service-account.key' && stage(name) === 'drop';
   const isHeld = (name: Rotatable): boolean => hasTokens(name) && !endTokens && acceptedUntil(open) > Date.now();
 
@@ -216,8 +212,7 @@ const copyingFirst = (open: OpenCluster, pipeline: VerbPipeline): VerbPipeline =
   },
 });
 
-const acceptedUntil = ({ state }: OpenCluster): number =>
-  (settledAt(state.inventory(), 'service-account.key') ?? Date.now()) + TOKENS_REPLACED;
+const acceptedUntil = ({ state }: OpenCluster): number => tokensReplacedAt(state.inventory(), Date.now());
 
 /** Names in kubeconfigs that were made here, and are still good. */
 const credentials = ({ state }: OpenCluster): string[] => [

@@ -64,7 +64,7 @@ function missing(hosts: readonly string[], of: readonly string[], { directory, u
       where: where(hosts),
       hint: undoing
         ? `bring the state directory of that cluster to ${directory}; if it is lost for good, name the cluster by its id: slipway reset --cluster-id ID`
-        : `bring the state directory of that cluster to ${directory}, from the machine where it was installed or from a copy; new keys would make its Secrets unreadable. To build another cluster of ${them}, take ${them} out of that one first: slipway remove or slipway reset with its own cluster file`,
+        : `bring the state directory of that cluster to ${directory}, from the machine where it was installed or with slipway state pull. If it is lost for good, slipway state recover takes the cluster over again. To build another cluster of ${them}, take ${them} out of that one first: slipway remove or slipway reset with its own cluster file`,
     },
   );
 }
@@ -86,7 +86,7 @@ const outdated = (hosts: readonly string[], { directory }: IdentityOptions): Sli
     code: 'CLUSTER_STATE_OUTDATED',
     category: 'refused',
     where: { ...where(hosts), file: directory },
-    hint: 'they were rotated with another copy of the state directory, and the old ones would make Secrets unreadable: bring that copy here, by slipway state push where it is and slipway state pull here. If it is lost, slipway restore FILE takes the cluster back to a backup and its keys',
+    hint: 'they were rotated with another copy of the state directory, and the old ones would make Secrets unreadable: bring that copy here, by slipway state push where it is and slipway state pull here. If it is lost, move this directory away and run slipway state recover',
   });
 
 interface Lacking {

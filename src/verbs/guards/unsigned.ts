@@ -3,7 +3,7 @@ import type { Step } from '../../engine/step.ts';
 import type { Context } from '../../phases/context/context.ts';
 import { lacksSignature, type IssueParameters } from '../../phases/issue-certificates.ts';
 import { stageOf } from '../../pki/rotation.ts';
-import { unsigned } from '../../pki/status.ts';
+import { keyLost, unsigned } from '../../pki/status.ts';
 
 /** Refuses a plan that needs certificates which only somebody else can sign, before anything of it is done. Throws CERTIFICATES_UNSIGNED (refused). */
 export function refuseUnsigned(steps: readonly Step[], context: Context): void {
@@ -14,6 +14,8 @@ export function refuseUnsigned(steps: readonly Step[], context: Context): void {
     return certificates.flatMap((spec) => (lacksSignature(context, host, spec) ? [{ key: `${name}/${spec.name}`, ...spec }] : []));
   });
   if (lacking.length === 0) return;
+  const lost = lacking.find(({ authority }) => context.inventory.authorities[authority]?.recovered);
+  if (lost) throw keyLost(lost.authority);
   const keys = lacking.map(({ key }) => key);
   const error = unsigned(keys, context.renewing ? asNamed(keys, context) : []);
   // Nothing is requested any more of an authority whose successor is there.

@@ -61,6 +61,15 @@ describe('a cluster and what belongs to it', () => {
       await refused('CLUSTER_STATE_MISSING', ['plan', 'apply --yes', 'repair --yes']);
     });
 
+    test('is told how to get it back', async () => {
+      expect((await lab.slipway('plan')).stderr).toMatch(/slipway state pull.*slipway state recover/);
+    });
+
+    test('is not recovered without a confirmation, which leaves no keys behind', async () => {
+      await refused('CONFIRMATION_NEEDED', ['state recover'], lab.directory, 3);
+      await refused('CLUSTER_STATE_MISSING', ['plan']);
+    });
+
     test('is shown by status and verify, which say so first', async () => {
       const drift = await lab.slipway('status', '--drift');
       expect([drift.exitCode, drift.stdout]).toEqual([

@@ -220,3 +220,42 @@ test('the node of a host that a limit leaves unread is no stranger, though the f
     );
   expect([await isStranger(context), await isStranger({ ...context, nodeNames: {} })]).toEqual([false, true]);
 });
+
+describe('certificates and keys', () => {
+  const context = running();
+  const { authorities, secrets } = context.inventory;
+  const withInventory = (changes: Partial<Context['inventory']>): Context => ({
+    ...context,
+    inventory: { ...context.inventory, ...changes },
+  });
+
+  test.each([
+    [31, []],
+    [29, [{ severity: 'error', hosts: ['w-1'], what: 'a certificate expires within 30 days', next: 'slipway certs renew' }]],
+  ])('a certificate with %i days left', async (days, expected) => {
+    const { certificatePem } = await createAuthority('etcd', { cluster: 'c', now: context.now + (days - 3650) * 86_400_000 });
+    const problems = await problemsOf(context, { certificates: `@/etc/kubernetes/pki/kube-proxy.crt\n${certificatePem}` });
+    expect(problems.filter(({ what }) => what.includes('certificate'))).toMatchObject(
+      expected.map((problem) => ({ ...problem, hosts: expect.arrayContaining(problem.hosts) })),
+    );
+  });
+
+  test.each([
+    [1, 'after 2026-11-22 00:00 UTC, when all pods have new tokens: slipway secrets rotate service-account-key'],
+    [26, 'slipway secrets rotate service-account-key'],
+  ])('the previous ServiceAccount key is reported %i hours after a rotation', async (hours, next) => {
+    const since = context.now - hours * 3_600_000;
+    const key = { generation: 2, sha256: '', other: { generation: 1, sha256: '', since, settled: since } };
+    const problems = await problemsOf(withInventory({ secrets: { ...secrets, 'service-account.key': key } }));
+    expect(problems).toContainEqual({ severity: 'warning', hosts: [], what: 'the previous ServiceAccount key is still valid', next });
+  });
+
+  test.each([
+    [{}, 'slipway certs rotate-ca etcd'],
+    [{ recovered: true as const }, 'slipway state recover'],
+  ])('a CA that is half replaced is reported with the command that resumes: %j', async (marks, next) => {
+    const etcd = { ...authorities.etcd!, ...marks, other: { ...authorities.etcd!, generation: 2, since: 0 } };
+    const problems = await problemsOf(withInventory({ authorities: { ...authorities, etcd } }));
+    expect(problems.filter(({ what }) => what.endsWith('is not finished'))).toMatchObject([{ severity: 'warning', next }]);
+  });
+});
