@@ -90,8 +90,8 @@ describe('openssl, strict about RFC 5280,', () => {
     await expect(verify('etcd', 'etcd-server', '-verify_ip', '10.0.0.12')).rejects.toMatchObject({
       stderr: expect.stringContaining('IP address mismatch'),
     });
-    const inTwoYears = String(Math.floor(Date.now() / 1000) + 2 * 365 * 86_400);
-    await expect(verify('etcd', 'etcd-server', '-attime', inTwoYears)).rejects.toMatchObject({
+    const afterItsCa = String(Math.floor(Date.now() / 1000) + 11 * 365 * 86_400);
+    await expect(verify('etcd', 'etcd-server', '-attime', afterItsCa)).rejects.toMatchObject({
       stderr: expect.stringContaining('expired'),
     });
   });

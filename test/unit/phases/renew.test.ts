@@ -81,7 +81,12 @@ describe('a renewal', () => {
 });
 
 describe('certificates that have all ended', () => {
-  const late = ({ context }: { context: Context }): Context => ({ ...context, now: context.now + 400 * 86_400_000 });
+  function late({ context }: { context: Context }): Context {
+    const ended = Object.entries(context.inventory.certificates).map(
+      ([key, issued]) => [key, { ...issued, notAfter: context.now }] as const,
+    );
+    return { ...context, inventory: { ...context.inventory, certificates: Object.fromEntries(ended) } };
+  }
 
   test('are issued for all hosts at once; the control plane restarts with them, and nodes when the API answers', () => {
     const context = late(installed(contextOf()));

@@ -102,12 +102,12 @@ describe('what is kept', () => {
     opened.push(state);
     const remembered = async (): Promise<string | undefined> => (await open()).inventory().certificates['cp-1/kube-apiserver']!.endedSha256;
     await state.createAuthority('kubernetes');
-    await state.issue('cp-1', spec());
-    const ended = await state.issue('cp-1', spec());
+    await state.issue('cp-1', spec({ maxDays: 365 }));
+    const ended = await state.issue('cp-1', spec({ maxDays: 365 }));
     expect(await remembered()).toBeUndefined();
     now = ended.notAfter;
-    await state.issue('cp-1', spec());
-    await state.issue('cp-1', spec());
+    await state.issue('cp-1', spec({ maxDays: 365 }));
+    await state.issue('cp-1', spec({ maxDays: 365 }));
     expect(await remembered()).toBe(sha256(ended.certificatePem));
   });
 
