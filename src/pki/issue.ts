@@ -17,7 +17,7 @@ export interface IssuedPair {
 }
 
 /**
- * Issues one leaf certificate with a new P-256 key. It ends no later than its authority, and `earlier` by so many days than its specification allows.
+ * Issues one leaf certificate with a new P-256 key. It expires no later than its CA; `earlier` takes days off its lifetime.
  * Throws AUTHORITY_EXPIRED, and BUG for a specification that no component should declare.
  */
 export async function issueCertificate(

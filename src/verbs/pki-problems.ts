@@ -4,7 +4,7 @@ import { SOON } from '../checks/verify/certificates.ts';
 import type { Context } from '../phases/context/context.ts';
 import { beingRecovered, rotatableName, rotatedSecrets, stageOf, tokensReplacedAt, type Rotatable } from '../pki/rotation.ts';
 import { authorities } from '../pki/types.ts';
-import type { Problem } from './status.ts';
+import type { Problem } from './problem.ts';
 
 /**
  * The findings of the certificate check as problems of `status`. `verify` only warns of a certificate that is about to expire, because the cluster still

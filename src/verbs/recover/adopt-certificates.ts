@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto';
 import type { Host } from '../../config/cluster.ts';
-import { stateOf, type Context } from '../../phases/context/context.ts';
+import { stateOf, wasRead, type Context } from '../../phases/context/context.ts';
 import { everyHost } from '../../phases/context/gather.ts';
 import { certificatesOf } from '../../phases/issue-certificates.ts';
 import { certificatesIn } from '../../pki/given.ts';
@@ -21,7 +21,8 @@ export async function adoptCertificates({ state, runner }: Pick<OpenCluster, 'st
   const signers: Signers = new Map(
     await Promise.all(recovered.map(async (name) => [name, certificatesIn(await state.signingCertificate(name))] as const)),
   );
-  const found = await everyHost(context.cluster.hosts, async (host) => {
+  const hosts = context.cluster.hosts.filter((host) => wasRead(context, host));
+  const found = await everyHost(hosts, async (host) => {
     const { stdout } = await (await runner(host.name)).run(certificatesProbe(certificatesOf(context, host)));
     return recordsOf(context, host, { texts: textsIn(stdout), signers });
   });

@@ -15,6 +15,7 @@ import { recoveredFiles } from '../../pki/recovery.ts';
 import { changedMeanwhile } from '../../pki/state-files.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 import { KNOWN, namesIn } from '../state-copies.ts';
+import { adoptCertificates } from './adopt-certificates.ts';
 
 /**
  * Fills an empty state directory from the control planes and etcd members that respond. Workers are not trusted with any of it. Throws NOT_INSTALLED
@@ -45,6 +46,7 @@ export async function importKeys(open: OpenCluster): Promise<void> {
   }
   if ((await state.lock()).changed) throw changedMeanwhile(state.directory);
   await state.putBack(files);
+  await adoptCertificates(open, asFarAsKnown({ ...context, inventory: state.inventory() }));
 }
 
 function installedServers({ cluster, facts, unread = [] }: Context): Host[] {

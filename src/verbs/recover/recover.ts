@@ -35,6 +35,7 @@ export async function recoverState(open: OpenCluster, { confirm, pause }: Recove
     if (Object.keys(state.inventory().authorities).length === 0) await importKeys(open);
     const context = await gatherAll(open);
     if (beingRecovered(state.inventory()).length === 0) return undefined;
+    // Again, for hosts that were unreachable when the keys were imported.
     await adoptCertificates(open, context);
     // The new CAs come first, because only they can sign a certificate that a host lacks or that has expired.
     const lost = beingRecovered(state.inventory()).filter((name) => stageOf(state.inventory(), name) === 'add');
