@@ -29,7 +29,7 @@ export const recover: Handler = async ({ options: given }, io) => {
     return ending(session, { ...recovered, options, io }, (took) =>
       (recovered.waitsFor
         ? [
-            `Paused after ${took}: the old and the new CAs are both trusted.`,
+            `Paused after ${took}: the old and the new kubernetes CA are both trusted.`,
             `Restart ${RESTART_PODS}. Then: ${nextCommand(['state', 'recover'], { file })}`,
           ]
         : [

@@ -21,8 +21,9 @@ test('a recovery gets past a dead host, a missing certificate, a pause and an in
   const recover = ['state', 'recover', '--yes'];
 
   expect(await lab.slipway(...recover)).toMatchObject({ exitCode: 4, stderr: expect.stringContaining('slipway remove HOST --dead') });
+  await lab.kubectl('wait --for=condition=Ready=Unknown node/w-1 --timeout=180s');
   await lab.ok('remove', 'w-1', '--dead', '--yes');
-  expect((await lab.ok(...recover, '--pause')).stderr).toContain('the old and the new CAs are both trusted');
+  expect((await lab.ok(...recover, '--pause')).stderr).toContain('the old and the new kubernetes CA are both trusted');
   expect((await lab.ok('status')).stdout).toContain('the recovery of the state directory is not finished');
   expect(await killedAt(lab, recover, whenDone(sharedStep))).toBe('SIGKILL');
   expect((await lab.ok(...recover)).stderr).toContain('Recovered in');

@@ -456,8 +456,11 @@ describe('drift', () => {
         ...context.inventory,
         authorities: { ...authorities, kubernetes: { ...authorities.kubernetes!, generation: 2 } },
       };
+      const { certificates } = context.inventory;
+      const key = 'cp-1/kube-apiserver';
+      const expiring = { ...certificates, [key]: { ...certificates[key]!, notAfter: context.now + 60 * 86_400_000 } };
       for (const due of [
-        { ...context, now: context.now + 300 * 86_400_000 },
+        { ...context, inventory: { ...context.inventory, certificates: expiring } },
         { ...context, inventory },
       ])
         expect(issued(due)[0]).toMatch(/[( ]kube-apiserver[,)]/);

@@ -13,12 +13,13 @@ import { contextOf } from './context.ts';
 import { digest, installed } from './installed.ts';
 
 const DAY = 86_400_000;
-const whole = withYearlyCertificates(installed(contextOf('  pki: { certificateDays: 365 }')).context);
+const whole = withYearlyCertificates(installed(contextOf()).context);
 
 function withYearlyCertificates(context: Context): Context {
   const notAfter = context.now + 365 * DAY;
   const certificates = Object.entries(context.inventory.certificates).map(([key, issued]) => [key, { ...issued, notAfter }] as const);
-  return { ...context, inventory: { ...context.inventory, certificates: Object.fromEntries(certificates) } };
+  const cluster = { ...context.cluster, pki: { certificateDays: 365 } };
+  return { ...context, cluster, inventory: { ...context.inventory, certificates: Object.fromEntries(certificates) } };
 }
 
 const [cp] = whole.cluster.hosts;
