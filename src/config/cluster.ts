@@ -34,6 +34,8 @@ export interface Cluster {
     /** Until what was started has to serve: an API server may have long requests to end first, and a kubelet waits for it. */
     timeoutSeconds: number;
   };
+  /** Without `certificateDays`, certificates between components expire with their CA. */
+  pki: { certificateDays?: number | undefined };
   hardening: { privateUnits: boolean };
   /** Extra flags: components.NAME.args in the file. */
   components: Readonly<Record<string, { args: Readonly<Record<string, string>> }>>;

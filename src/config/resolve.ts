@@ -26,6 +26,7 @@ export function toCluster(file: ClusterFile, resolvePath: (path: string) => stri
     addons: { ...spec.addons, coredns: toCoredns(spec.addons.coredns), manifests: spec.addons.manifests.map(resolvePath) },
     ...(spec.backup === undefined ? {} : { backup: toBackup(spec.backup, resolvePath) }),
     rollout: spec.rollout,
+    pki: spec.pki,
     hardening: spec.hardening,
     components: Object.fromEntries(
       Object.entries(spec.components).map(([name, { args }]) => [

@@ -339,6 +339,19 @@ const spec = z.strictObject({
     })
     .prefault({})
     .describe('How changes reach hosts that serve.'),
+  pki: z
+    .strictObject({
+      certificateDays: z
+        .int()
+        .min(60)
+        .max(3650)
+        .optional()
+        .describe(
+          'The longest lifetime of certificates between components, for policies that demand one. Every upgrade then renews them, and status fails 30 days before one expires. Default: they last as long as their CA.',
+        ),
+    })
+    .prefault({})
+    .describe('Certificates between components.'),
   hardening: z
     .strictObject({
       privateUnits: z

@@ -6,7 +6,7 @@ import { DAY } from '../base/time.ts';
 import { count } from '../base/words.ts';
 import { admission } from '../checks/verify/admission.ts';
 import { hasOffHostDestination } from '../checks/verify/backup.ts';
-import { certificates, firstEnds, SOON } from '../checks/verify/certificates.ts';
+import { certificates, firstEnds } from '../checks/verify/certificates.ts';
 import { NO_QUORUM } from '../checks/verify/etcd.ts';
 import { judgeSysctls } from '../checks/verify/forwarding.ts';
 import type { Answer } from '../checks/verify/index.ts';
@@ -31,7 +31,9 @@ import { waysFrom, type Ways } from './guards/versions.ts';
 import { warnOfStrays } from './guards/strays.ts';
 import type { OpenCluster, Whom } from './open/cluster.ts';
 import { debtOf, readDebts, type Debt } from './owed.ts';
+import { certificateProblems, rotationProblems } from './pki-problems.ts';
 import { planning } from './planning.ts';
+import type { Problem } from './problem.ts';
 import { lookAt } from './verify.ts';
 
 export interface ClusterStatus {
@@ -58,14 +60,7 @@ export interface ClusterStatus {
   problem?: { code: string; message: string; hint: string | undefined };
 }
 
-export interface Problem {
-  severity: 'error' | 'warning';
-  /** The hosts that it is true of; empty: the cluster as a whole. */
-  hosts: string[];
-  what: string;
-  /** What to do about it. */
-  next?: string;
-}
+export type { Problem };
 
 /** Times are ISO 8601. */
 export interface BackupStatus {
@@ -156,15 +151,14 @@ function problemsOf(
       : [{ severity: 'error', hosts: [name], what: error.message, ...(error.hint === undefined ? {} : { next: error.hint }) }],
   );
   if (!isInstalled(known)) return [...silent, { severity: 'error', hosts: [], what: 'nothing is installed yet', next: 'slipway apply' }];
-  const ending = certificateProblems(answers.filter(({ id }) => id === certificates.id).flatMap(problemsIn));
-  const found = [...answers.filter(({ id }) => id !== certificates.id).flatMap(problemsIn), ...ending];
+  const { expired, expiring } = certificateProblems(answers.filter(({ id }) => id === certificates.id).flatMap(problemsIn));
+  const found = [...answers.filter(({ id }) => id !== certificates.id).flatMap(problemsIn), ...expired, ...expiring];
   const blocking = answers.flatMap(({ id, findings = [] }) => (id === admission.id ? findings.map(({ what }) => what) : []));
   // With the keys of another cluster nothing is to be renewed or restored.
   const causes = [
     ...found.filter(({ what }) => what === problem?.message),
-    ...ending.filter(({ severity }) => severity === 'error'),
-    ...found.filter(({ what }) => what === NO_QUORUM),
-    ...found.filter(({ what }) => blocking.includes(what)),
+    ...expired,
+    ...found.filter(({ what }) => what === NO_QUORUM || blocking.includes(what)),
   ];
   const warned = (where: string[], what: string, next: string): Problem => ({ severity: 'warning', hosts: where, what, next });
   const owed = hosts.filter((host) => host.owed !== undefined);
@@ -177,6 +171,7 @@ function problemsOf(
     ...notForwarding(known, context),
     ...unknownIn(answers),
     ...found.filter(({ severity }) => severity === 'warning'),
+    ...rotationProblems(context),
     ...lostPackages(known, context),
     ...(versions.running.length > 1 && !isTold
       ? [warned([], `it is between the versions ${versions.running.join(' and ')}`, `slipway upgrade --to ${newest!}`)]
@@ -227,20 +222,6 @@ const problemsIn = ({ findings = [] }: Pick<Answer, 'findings'>): Problem[] =>
     what,
     ...(hint === undefined ? {} : { next: hint }),
   }));
-
-/** Those of hosts are many, and end together: they are said once for each way to new ones. */
-function certificateProblems(each: readonly Problem[]): Problem[] {
-  const alike = groupBy(
-    each.filter(({ hosts }) => hosts.length > 0),
-    ({ severity, next }) => `${severity} ${next}`,
-  );
-  const together = [...alike.values()].map((group) => ({
-    ...group[0]!,
-    hosts: [...new Set(group.flatMap(({ hosts }) => hosts))],
-    what: group[0]!.severity === 'error' ? 'a certificate has expired' : `a certificate ends within ${SOON} days`,
-  }));
-  return [...each.filter(({ hosts }) => hosts.length === 0), ...together];
-}
 
 /** What could not be looked at has not passed; where something else fails, that is the cause. */
 function unknownIn(answers: readonly Answer[]): Problem[] {

@@ -2,7 +2,7 @@ import { copyFile, mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { defaultCacheDirectory } from '../../src/artifacts/directories.ts';
-import { requireRecord } from '../../src/lab/record.ts';
+import { requireHost, requireRecord } from '../../src/lab/record.ts';
 import { slipwayBin, testLab, type TestLab } from '../helpers/lab.ts';
 import { openTerminal, type Terminal } from '../helpers/terminal.ts';
 
@@ -29,7 +29,7 @@ test('slipway install asks its questions in a terminal, and ends with a running 
   const home = join(lab.directory, 'home');
   await mkdir(join(home, '.ssh'), { recursive: true, mode: 0o700 });
   await copyFile(join(lab.directory, 'id_ed25519'), join(home, '.ssh/id_ed25519'));
-  const [{ address }] = (await requireRecord(lab.name)).hosts as [{ address: string }];
+  const { address } = requireHost(await requireRecord(lab.name), 'cp-1');
   const env = { HOME: home, XDG_CACHE_HOME: join(defaultCacheDirectory(), '..'), TERM: 'screen' };
   terminal = await openTerminal(['env', '-C', home, process.execPath, slipwayBin, 'install'], env, INSTALL_MS);
 

@@ -1,7 +1,10 @@
 import { apply as applyTo } from '../../verbs/apply.ts';
+import type { Confirm } from '../../verbs/run.ts';
 import { readSavedPlan } from '../../verbs/saved-plan.ts';
+import { registeredNodes } from '../../view/nodes.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
 import { ending, inPart } from '../result/ending.ts';
+import { keepSafeText } from '../result/keep-safe.ts';
 import { nextCommand } from '../result/next-command.ts';
 import { reportPathOf } from '../run/log-file.ts';
 import { withSession } from '../run/session.ts';
@@ -14,7 +17,14 @@ export const apply: Handler = async ({ args, options: given }, io) => {
   const saved = args[0] === undefined ? undefined : await readSavedPlan(args[0]);
   const accepted = clusterIdOption(given);
   return withSession('apply', { options, io, reported: true }, async (session) => {
-    const finish = await applyTo(session, { ...options, saved, accepted, confirm: confirmPlan(session, { options, io }) });
+    const ask = confirmPlan(session, { options, io });
+    let isInstallation = false;
+    const confirm: Confirm = (proposal) => {
+      isInstallation ||= !registeredNodes(proposal.context)?.size;
+      return ask(proposal);
+    };
+    const finish = await applyTo(session, { ...options, saved, accepted, confirm });
+    const keep = isInstallation ? `\n${keepSafeText(session)}` : '';
     const { file, limit } = options;
     // A part of the hosts need not have an API.
     const use =
@@ -25,7 +35,7 @@ export const apply: Handler = async ({ args, options: given }, io) => {
       finish.kind === 'unchanged'
         ? (inPart(finish, took) ??
           `Nothing to change: ${limit.length === 0 ? 'the cluster' : limit.join(', ')} is as the file says (${took}).`)
-        : `${inPart(finish, took) ?? `Done in ${took}.`}${use}\nReport: ${reportPathOf(session.cluster.name, io)}`,
+        : `${inPart(finish, took) ?? `Done in ${took}.`}${use}${keep}\nReport: ${reportPathOf(session.cluster.name, io)}`,
     );
   });
 };

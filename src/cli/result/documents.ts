@@ -258,6 +258,7 @@ export const documents = {
         path: text.optional(),
         ends: when('When it ends').optional().describe('Missing where the file is not there, or is no certificate.'),
         days: z.int().optional().describe('Whole days from now; negative when it has ended.'),
+        renewedBy: when('The kubelet renews this certificate automatically by then').optional(),
         ca: text.optional().describe('Of an authority that Slipway has not made: what its certificate calls it.'),
         signsElsewhere: z
           .boolean()
@@ -267,6 +268,20 @@ export const documents = {
     ).describe('The first to end first.'),
     unread: many(z.strictObject({ host: text, message: text })).describe('Hosts that could not be read, and why.'),
   }).describe('slipway certs status: every certificate as its host has it.'),
+
+  UserList: kind('UserList', {
+    users: many(
+      z.strictObject({
+        user: text,
+        role: text.optional(),
+        namespace: text.optional().describe('Limits the role; missing: all namespaces.'),
+        groups: texts,
+        expires: when('When the last kubeconfig with these rights expires'),
+        valid: z.boolean().describe('False after expiry, or after a rotation of the CA.'),
+        revocable: z.boolean().describe('Whether slipway users revoke can end it.'),
+      }),
+    ).describe('One entry for each user and set of rights, sorted by user.'),
+  }).describe('slipway users list: who has a kubeconfig.'),
 
   ArtifactList: kind('ArtifactList', {
     cluster,

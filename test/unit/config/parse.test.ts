@@ -42,6 +42,7 @@ describe('a valid file', () => {
         addons: { coredns: true, metricsServer: false, manifests: [] },
         components: {},
         rollout: { maxUnavailable: '10%', timeoutSeconds: 180 },
+        pki: {},
         hardening: { privateUnits: false },
       },
     });
@@ -130,6 +131,7 @@ describe('a valid file', () => {
       artifacts: { source: { bundle: join(fixtures, 'bundles/slipway.tar') }, overrides: {}, verifySignatures: false },
       addons: { coredns: false, metricsServer: true, manifests: [join(fixtures, 'manifests'), '/srv/extra.yaml'] },
       rollout: { maxUnavailable: 2, timeoutSeconds: 180 },
+      pki: {},
       hardening: { privateUnits: false },
       components: {
         kubelet: { args: { 'max-pods': '120', v: '4' } },
