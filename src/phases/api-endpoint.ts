@@ -1,3 +1,4 @@
+import { HTTP_GET } from '../base/http-get.ts';
 import { sh } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import {
@@ -13,7 +14,7 @@ import {
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { flanneld } from '../components/flanneld.ts';
 import { kubelet } from '../components/kubelet.ts';
-import { API_PORT, controlPlanes, isEtcdMember, leasesInEtcd, nodeApiServer, noticeSeconds } from '../components/topology.ts';
+import { API_PORT, controlPlanes, isEtcdMember, isNode, leasesInEtcd, nodeApiServer, noticeSeconds } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired, type StepId } from '../engine/step.ts';
@@ -37,7 +38,7 @@ export const apiEndpoint: Phase<Context> = {
   plan: (context) =>
     context.cluster.api.endpoint === 'node-local'
       ? install(context, component).flatMap(withReload(context))
-      : [...balancerGate(context), ...withdrawals(context)],
+      : [...balancerGate(context), ...balancerProbes(context), ...withdrawals(context)],
 };
 
 /** Seconds beside those in which a load balancer notices an API server. */
@@ -65,6 +66,29 @@ function balancerGate(context: Context): Desired[] {
       onlyIfAny: plannedHosts(context).map((host) => unitStep(host, kubelet)),
     },
   ];
+}
+
+/** A load balancer that serves the observer may still be out of reach for a node. An API server answers plain HTTP with 400, which needs no certificate. */
+function balancerProbes(context: Context): Desired[] {
+  const observer = observerOf(context);
+  const { endpoint } = context.cluster.api;
+  if (observer === undefined || endpoint === 'node-local' || nodesFirst(context)) return [];
+  const advice = 'check that the load balancer accepts connections from this node, and that the node resolves its name';
+  return plannedHosts(context)
+    .filter((host) => isNode(host) && host !== observer)
+    .map((host) => ({
+      id: balancerStep(host),
+      host: host.name,
+      summary: `wait until the load balancer at ${nodeApiServer(context.cluster)} responds to this node`,
+      action: {
+        kind: 'wait',
+        condition: HTTP_GET + sh`s_get ${endpoint.host} ${endpoint.port} /readyz || { echo ${advice}; exit 1; }`,
+        timeoutSeconds: PATIENCE,
+      },
+      lane: 'reloads',
+      needs: [balancerStep(observer)],
+      onlyIfAny: [unitStep(host, kubelet)],
+    }));
 }
 
 /** Nobody would renew its certificate any more. */

@@ -20,7 +20,7 @@ export function startedWithApi(context: Context, installations: readonly Install
   const newer = withApi && context.upgrading ? controlPlanes(context.cluster).map((server) => servesStep(server, kubeApiserver)) : [];
   return installations.map(({ host, component, start, ...rest }) => {
     const after = [
-      ...(withApi ? [apiStep(observer), balancerStep(observer)] : []),
+      ...(withApi ? [apiStep(observer), balancerStep(observer), balancerStep(host)] : []),
       ...newer,
       // Others have their permissions from Kubernetes.
       ...(withApi && component === flanneld ? [addonStep(observer, 'access')] : []),

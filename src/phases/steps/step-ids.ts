@@ -44,7 +44,7 @@ export const promotedStep = (by: Named, host: Named): StepId => stepId(by.name, 
 /** The load balancer of the host has read its list again. */
 export const reloadStep = (host: Named): StepId => stepId(host.name, 'api-endpoint', 'reload');
 /** The user's own load balancer leads from the observer to an API server. */
-export const balancerStep = (observer: Named): StepId => stepId(observer.name, 'api-endpoint', 'balancer');
+export const balancerStep = (host: Named): StepId => stepId(host.name, 'api-endpoint', 'balancer');
 /** The host's firewall lets in whom it is to let in. */
 export const admissionStep = (host: Named): StepId => stepId(host.name, 'forwarding', 'admission');
 /** The kubelet of a new node is up, and registers it. */

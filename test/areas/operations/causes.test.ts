@@ -78,21 +78,6 @@ describe('a cluster of one control plane and one worker', () => {
     await lab.ok('status', '--drift');
   });
 
-  test('switches no node to a load balancer without backends, and names the load balancer', async () => {
-    const { address } = requireHost(await requireRecord(lab.name), 'w-1');
-    const config = 'listen api\n mode tcp\n bind :7443\n timeout connect 2s\n timeout client 1m\n timeout server 1m';
-    await lab.on('w-1', `echo '${config}' >/etc/haproxy/haproxy.cfg && systemctl restart haproxy`);
-    const nodes = () =>
-      lab.everywhere('systemctl show -P MainPID kubelet flanneld kube-proxy; grep -h server: /etc/kubernetes/kubelet.conf');
-    const before = await nodes();
-    await writeFile(clusterFile, `${text}  api: { endpoint: { host: ${address}, port: 7443, noticeSeconds: 1 } }\n`);
-    const { exitCode, stderr } = await lab.slipway('apply', '--yes');
-    expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/^error .*the load balancer at /m)]);
-    expect(await nodes()).toEqual(before);
-    await writeFile(clusterFile, text);
-    await lab.ok('apply', '--yes');
-  });
-
   test('rolls a bad flag back at boot when the power fails in the middle of the change', async () => {
     const unit = () => lab.on('cp-1', 'cat /etc/systemd/system/kube-apiserver.service');
     const before = await unit();
@@ -107,6 +92,20 @@ describe('a cluster of one control plane and one worker', () => {
     expect(await lab.on('cp-1', "find /etc/systemd -name 'slipway-rollback*'")).toBe('');
     // No pod has started on the network of the other configuration while flanneld was coming up.
     expect(await lab.on('cp-1', `ip -br link | grep -c ^podman; grep -c cni0 ${CNI_CONFIG}`)).toBe('0\n1');
+  });
+
+  test('does not switch a node to a load balancer that rejects it, and names the load balancer', async () => {
+    const record = await requireRecord(lab.name);
+    const [server, worker] = ['cp-1', 'w-1'].map((name) => requireHost(record, name).address);
+    const timeouts = 'timeout connect 2s\n timeout client 1h\n timeout server 1h';
+    const config = `listen api\n bind :7443\n ${timeouts}\n tcp-request connection reject if { src ${worker} }\n server cp-1 ${server}:6443`;
+    await lab.on('w-1', `echo '${config}' >/etc/haproxy/haproxy.cfg && systemctl restart haproxy`);
+    const node = () => lab.on('w-1', 'systemctl show -P MainPID kubelet flanneld kube-proxy; grep server: /etc/kubernetes/kubelet.conf');
+    const before = await node();
+    await writeFile(clusterFile, `${text}  api: { endpoint: { host: ${worker}, port: 7443, noticeSeconds: 1 } }\n`);
+    const { exitCode, stderr } = await lab.slipway('apply', '--yes');
+    expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/^error w-1: .*the load balancer at /m)]);
+    expect(await node()).toBe(before);
   });
 
   test('names a webhook that blocks the control plane first, with the command that removes it', async () => {
