@@ -137,7 +137,7 @@ export function quickVerify(context: VerifyContext, checks = verifyChecks): Answ
 
 /** What one look tells of the cluster: what its daemons say of themselves, the nodes, certificates and backups. */
 const glanced: readonly VerifyCheck[] = [
-  ...[identity, hosts, units, etcd, apiServer, admission, controllerManager, scheduler, apiEndpoint],
+  ...[identity, hosts, units, etcd, apiServer, controllerManager, scheduler, apiEndpoint],
   ...[kubelet, nodes, flannel, kubeProxy, coredns, certificates, snapshots, backup],
 ];
 
@@ -150,9 +150,13 @@ export async function glance(context: VerifyContext): Promise<Answer[]> {
     now,
     due.filter((check) => !gathered.includes(check)),
   );
-  return due.map((check) =>
+  const answers = due.map((check) =>
     gathered.includes(check) ? say(check, check.quick!(now), now) : answer(check, { context: now, seen, trial: undefined }),
   );
+  // Only a symptom is worth the second round: on a busy control plane, more kubectl calls at once would make the first one time out.
+  const isStalled = answers.some(({ id, ok }) => ok === 'fail' && [controllerManager.id, scheduler.id, nodes.id].includes(id));
+  if (!isStalled || answers.some(({ id, ok }) => id === apiServer.id && ok === 'fail')) return answers;
+  return [...answers, answer(admission, { context: now, seen: await probeHosts(now, [admission]), trial: undefined })];
 }
 
 interface Looked {

@@ -17,7 +17,6 @@ import { installed } from '../phases/installed.ts';
 
 const DEPLOYMENT = '{"spec":{},"status":{"availableReplicas":1}}\n@pods\n';
 const WELL: Readonly<Record<string, string>> = {
-  admission: 'accepted',
   'api-server': 'readyz check passed',
   coredns: DEPLOYMENT,
   snapshots: `schedule waiting\nscheduled ${contextOf().now / 1000}`,
