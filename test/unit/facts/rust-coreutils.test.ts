@@ -62,7 +62,7 @@ describe('with the tools that are written in Rust', () => {
       ...Object.values(contentsOf('cp-1')).filter((text) => text.startsWith('#!')),
     ].join('\n');
     const used = new Set(
-      [...texts.matchAll(new RegExp(`(?<![\\w./$-])(?:${tools.join('|')})(?: +--?[a-zA-Z][-\\w]*)+`, 'g'))].map(([found]) =>
+      [...texts.matchAll(new RegExp(`(?<![\\w./$-]|images )(?:${tools.join('|')})(?: +--?[a-zA-Z][-\\w]*)+`, 'g'))].map(([found]) =>
         found.replaceAll(/ +/g, ' '),
       ),
     );

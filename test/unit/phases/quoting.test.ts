@@ -83,6 +83,7 @@ wait`;
       'cp-2/reset/packages',
       'drain',
       'observer',
+      'probe admission',
       'probe api-endpoint',
       'probe flannel',
       'probe metrics',
