@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import pLimit from 'p-limit';
@@ -216,11 +217,9 @@ export async function openState(directory: string, options: StateOptions): Promi
 
   /** An inventory exists before any key does: a directory with keys and without an inventory has lost it. */
   async function prepare(): Promise<void> {
-    if (text === undefined) {
-      // A cluster file belongs into version control and its keys do not.
-      await writePrivateFile(at('.gitignore'), '*\n');
-      await writeInventory();
-    }
+    // The cluster file belongs in version control and its keys do not. A directory that was extracted from a backup has no such file yet.
+    if (!existsSync(at('.gitignore'))) await writePrivateFile(at('.gitignore'), '*\n');
+    if (text === undefined) await writeInventory();
     await tryReplacing(path.inventory);
     for (const part of [path.authorities, path.secrets]) {
       await makePrivateDirectory(part);

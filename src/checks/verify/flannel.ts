@@ -56,7 +56,7 @@ echo '@fdb'; ${backend === 'vxlan' ? `bridge fdb show dev ${flannelLinks.vxlan}`
 };
 
 function overridden({ name }: Host, { facts }: CheckContext): VerifyFinding[] {
-  const paths = overridingCni(facts[name]!);
+  const paths = facts[name] ? overridingCni(facts[name]) : [];
   if (paths.length === 0) return [];
   const hint = `move the file out of /etc/cni/net.d, then delete the pods that have an address outside the pod network`;
   return [failing(name, `new pods get their network from ${list(paths)}, which takes precedence over ${CNI_CONFIG}`, { hint })];

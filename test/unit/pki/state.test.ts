@@ -84,6 +84,13 @@ describe('what is kept', () => {
     expect(await readFile(join(directory, '.gitignore'), 'utf8')).toBe('*\n');
   });
 
+  test('is excluded from version control again after it was extracted from a backup', async () => {
+    await filled();
+    await rm(join(directory, '.gitignore'));
+    await (await open()).createAuthority('front-proxy');
+    expect(await readFile(join(directory, '.gitignore'), 'utf8')).toBe('*\n');
+  });
+
   test('does not include the key of any leaf', async () => {
     const state = await open();
     await state.createAuthority('kubernetes');
