@@ -25,7 +25,7 @@ const fileSchema = z.strictObject({ name: z.string().regex(/^\w[\w.-]*(\/\w[\w.-
 
 const manifestSchema = z.strictObject({
   version: z.literal(formats.backup.version),
-  /** The name of the cluster, and its id: see docs/identity.md. */
+  /** The name of the cluster, and its id: see docs/disaster-recovery.md. */
   cluster: z.string(),
   id: z.string().regex(/^[0-9a-f]{32}$/),
   taken: z.iso.datetime(),

@@ -76,7 +76,7 @@ function foreign(hosts: readonly string[], of: readonly string[], { own, directo
       code: 'CLUSTER_FOREIGN',
       category: 'refused',
       where: where(hosts),
-      hint: `use the cluster file and the state directory of that cluster; if this file is the right one, ${directory} is not its state directory, or the hosts were changed with another one (docs/identity.md)`,
+      hint: `use the cluster file and the state directory of that cluster; if this file is the right one, ${directory} is not its state directory, or the hosts were changed with another one (docs/disaster-recovery.md)`,
     },
   );
 }

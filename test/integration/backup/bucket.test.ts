@@ -111,7 +111,7 @@ const programs = await minioPrograms();
     const text = 'x'.repeat(3_000_000);
     const path = await file(4, text);
     await execa('sh', [await installed(), path]);
-    const page = await readFile('docs/backup.md', 'utf8');
+    const page = await readFile('docs/backups.md', 'utf8');
     const command = /^curl .*--aws-sigv4.*$/m.exec(page)![0];
     const at = `${minio.endpoint}/spare/clusters/prod/${nameOf(4)}`;
     const own = command.replace(/https:\S+/, at).replace('--user KEY-ID', '--user "$KEY"');

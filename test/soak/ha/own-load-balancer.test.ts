@@ -18,7 +18,7 @@ describe('a cluster with networks of its own choice, behind a load balancer on w
 
   /** As the documentation has it, with one more line. */
   async function balance(more = ''): Promise<void> {
-    const [documented] = /^listen api\n[^`]*?(?=^ +server )/m.exec(await readFile(join(packageRoot(), 'docs/network.md'), 'utf8'))!;
+    const [documented] = /^listen api\n[^`]*?(?=^ +server )/m.exec(await readFile(join(packageRoot(), 'docs/networking.md'), 'utf8'))!;
     const config = `${documented}    ${more}\n    server cp-1 ${addressOf('cp-1')}:6443`;
     await lab.on('w-2', `cat >/etc/haproxy/haproxy.cfg <<'END'\n${config}\nEND\nsystemctl restart haproxy`);
   }

@@ -9,8 +9,8 @@ import { openTerminal } from '../../helpers/terminal.ts';
 
 const PATIENCE_MS = 10 * 60_000;
 
-test('what docs/quick-start.md has to be typed makes a cluster on this machine, and takes it away', async () => {
-  const page = await readFile(join(packageRoot(), 'docs/quick-start.md'), 'utf8');
+test('what docs/getting-started.md has to be typed makes a cluster on this machine, and takes it away', async () => {
+  const page = await readFile(join(packageRoot(), 'docs/getting-started.md'), 'utf8');
   const [, typed] = /^## A cluster on this machine$.*?^```sh\n(.*?)^```/ms.exec(page)!;
   const name = labName('quick');
   const directory = await mkdtemp(join(tmpdir(), 'slipway-quick-'));

@@ -13,10 +13,10 @@ beforeAll(async () => {
 });
 afterAll(() => lab?.down());
 
-describe('what docs/unattended.md has to be copied', () => {
+describe('what docs/automation.md has to be copied', () => {
   let page: string;
   beforeAll(async () => {
-    page = await readFile(join(packageRoot(), 'docs/unattended.md'), 'utf8');
+    page = await readFile(join(packageRoot(), 'docs/automation.md'), 'utf8');
     await mkdir(join(lab.directory, 'bin'));
     await symlink(slipwayBin, join(lab.directory, 'bin/slipway'));
   });

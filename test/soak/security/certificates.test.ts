@@ -114,7 +114,7 @@ describe('authorities and keys', () => {
       process.stderr.write(
         `${args.join(' ')} (${took} s), ${MODES[i]} connections: ${failed.length} of ${requests} requests failed, ${sentOn} were sent on, longest gap ${gap.toFixed(1)} s ${JSON.stringify(failed.slice(0, 3))}\n`,
       );
-    // Raft drops a write that comes while the leadership is on its way: docs/changes.md.
+    // Raft drops a write that comes while the leadership is on its way: docs/configuration-changes.md.
     const moments = await handOvers(lab);
     const isDropped = (at: number): boolean => moments.some(([from, to]) => from <= at && at <= to);
     return outcomes.flatMap(({ failed }) => failed).filter(([at, method]) => !(method === 'write' && isDropped(at)));

@@ -70,7 +70,7 @@ test('docs/README.md leads to every page', () => {
   );
 });
 
-test('docs/unattended.md has every environment variable that is read, and no other', () => {
+test('docs/automation.md has every environment variable that is read, and no other', () => {
   const sources = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.ts'));
   const read = sources.flatMap((name) => [
     ...readFileSync(join(root, 'src', name), 'utf8').matchAll(
@@ -78,7 +78,7 @@ test('docs/unattended.md has every environment variable that is read, and no oth
     ),
   ]);
   const names = new Set(read.map(([, variable, secret]) => variable ?? secret!));
-  const table = textOf('docs/unattended.md').split('## Environment variables')[1]!.split('\n## ')[0]!;
+  const table = textOf('docs/automation.md').split('## Environment variables')[1]!.split('\n## ')[0]!;
   const told = new Set([...table.matchAll(/`([A-Z_]{2,})`/g)].map(([, name]) => name!));
   // Where programs are found, whatever they are.
   names.delete('PATH');
