@@ -17,11 +17,11 @@ const described = { date: today(), machine: machine(), versions: { kubernetes: D
 
 /** Each a change of `spec.components`, or something done to the operator's files. */
 const changes = [
-  ['one flag of the API servers', { 'kube-apiserver': { 'event-ttl': '2h' } }],
-  ['one flag of etcd', { etcd: { 'snapshot-count': '20000' } }],
-  ['one flag of both', { 'kube-apiserver': { 'event-ttl': '3h' }, etcd: { 'snapshot-count': '30000' } }],
-  ['one flag of the kubelets', { kubelet: { 'node-status-max-images': '60' } }],
-  ['a new certificate for everything', renewAll],
+  ['API server flag', { 'kube-apiserver': { 'event-ttl': '2h' } }],
+  ['etcd flag', { etcd: { 'snapshot-count': '20000' } }],
+  ['both flags', { 'kube-apiserver': { 'event-ttl': '3h' }, etcd: { 'snapshot-count': '30000' } }],
+  ['kubelet flag', { kubelet: { 'node-status-max-images': '60' } }],
+  ['all certificates', renewAll],
 ];
 
 /** The state directory says of every certificate that it ends soon: the next apply issues all of them again. */

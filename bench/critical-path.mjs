@@ -30,7 +30,7 @@ export function criticalPath(events, began) {
   });
 }
 
-/** Lines for the terminal and for the report: `UNTIL: SECONDS HOST: WHAT`, where what is brief stands with its successor. */
+/** Lines for the terminal: `UNTIL: SECONDS HOST: WHAT`, where what is brief stands with its successor. */
 export function pathLines(path) {
   const lines = [];
   let brief = 0;

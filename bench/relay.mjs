@@ -133,8 +133,8 @@ try {
   const rows = [];
   for (const [title, count, giving] of [
     ['one host', 1, false],
-    ['eight hosts, each sent everything', 8, false],
-    ['eight hosts that give to each other', 8, true],
+    ['eight hosts, without relay', 8, false],
+    ['eight hosts, with relay', 8, true],
   ]) {
     const seconds = await deliver(hosts, hosts.addresses.slice(0, count), { archive, state, giving });
     await hosts.clean();

@@ -187,28 +187,28 @@ const leaving = { args: (hosts) => ['remove', ...hosts, '--yes'] };
  * `reached` the version that nodes have afterwards. `saved` takes the file that `plan` has left.
  */
 const runs = {
-  install: { title: 'an installation', args: () => ['apply', '--yes'] },
-  plan: { title: 'its plan, saved and as YAML', args: () => ['plan', '--out', 'plan.json', '-o', 'yaml'], whom: all, change: forget },
-  saved: { title: 'that plan, applied', args: () => ['apply', 'plan.json', '--yes'], whom: all, change: forget },
-  again: { title: 'an apply after it', args: () => ['apply', '--yes'] },
+  install: { title: 'install', args: () => ['apply', '--yes'] },
+  plan: { title: 'plan an install', args: () => ['plan', '--out', 'plan.json', '-o', 'yaml'], whom: all, change: forget },
+  saved: { title: 'apply that saved plan', args: () => ['apply', 'plan.json', '--yes'], whom: all, change: forget },
+  again: { title: 'apply, no changes', args: () => ['apply', '--yes'] },
   verify: { title: 'verify', args: () => ['verify'] },
   status: { title: 'status', args: () => ['status'] },
   network: { title: 'verify --network', args: () => ['verify', '--network'] },
   doctor: { title: 'doctor', args: () => ['doctor'] },
   repair: {
-    title: 'a repair of one host',
+    title: 'repair one host',
     args: ([host]) => ['repair', '--limit', host, '--yes'],
     change: (states, host) => delete states[host].files['/etc/slipway/forwarding/ports'],
   },
-  join: { title: 'one more host', ...joining },
-  remove: { title: 'one host less', ...leaving },
-  grow: { title: 'a tenth of them join', ...joining, whom: aTenth },
-  shrink: { title: 'a tenth of them leave', ...leaving, whom: aTenth },
-  rollout: { title: 'a flag of all kubelets', args: () => ['apply', '--yes'], spec: 'components: { kubelet: { args: { v: 2 } } }' },
-  upgrade: { title: 'an upgrade', args: () => ['upgrade', '--to', NEWEST, '--skip-check', 'members', '--yes'], reached: NEWEST },
-  renew: { title: 'new certificates', args: () => ['certs', 'renew', '--yes'] },
-  rotate: { title: 'new authorities', args: () => ['certs', 'rotate-ca', '--yes'] },
-  reset: { title: 'a reset', args: () => ['reset', '--confirm', 'scale', '--skip-backup'] },
+  join: { title: 'join one host', ...joining },
+  remove: { title: 'remove one host', ...leaving },
+  grow: { title: 'join 10% of hosts', ...joining, whom: aTenth },
+  shrink: { title: 'remove 10% of hosts', ...leaving, whom: aTenth },
+  rollout: { title: 'change a kubelet flag', args: () => ['apply', '--yes'], spec: 'components: { kubelet: { args: { v: 2 } } }' },
+  upgrade: { title: 'upgrade', args: () => ['upgrade', '--to', NEWEST, '--skip-check', 'members', '--yes'], reached: NEWEST },
+  renew: { title: 'certs renew', args: () => ['certs', 'renew', '--yes'] },
+  rotate: { title: 'certs rotate-ca', args: () => ['certs', 'rotate-ca', '--yes'] },
+  reset: { title: 'reset', args: () => ['reset', '--confirm', 'scale', '--skip-backup'] },
 };
 
 const rows = [];

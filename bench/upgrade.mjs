@@ -70,7 +70,7 @@ try {
   const rows = [];
   for (const [what, upgrade] of [
     ['slipway upgrade', (to) => quiet`${slipway} upgrade --to ${to} --yes -f ${clusterFile}`],
-    ['by hand', (to) => byHand(binaries[to])],
+    ['script', (to) => byHand(binaries[to])],
   ]) {
     await installed();
     for (const to of rungs) {
