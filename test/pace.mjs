@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { availableParallelism, totalmem } from 'node:os';
 
 /**
- * MB/s of SHA-512, for all cores together. Two suites pass on a Xeon with about 420 for each (docs/performance.md). Each of three is to have well more than that,
+ * MB/s of SHA-512, for all cores together. Two suites pass on a Xeon with about 420 for each. Each of three is to have well more than that,
  * because a hash tells only roughly how fast clusters are.
  */
 const SPEED_FOR_THREE = 2000;

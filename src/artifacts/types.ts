@@ -38,8 +38,7 @@ export interface Archive {
 }
 
 /**
- * The file that an archive without a tar is. A host writes it as it is decompressed: through a pipe into tar it takes half as much processor time again
- * (docs/performance.md).
+ * The file that an archive without a tar is. A host writes it as it is decompressed: through a pipe into tar it takes 50 % more CPU time.
  */
 export interface BareFile {
   name: string;

@@ -14,7 +14,7 @@ export async function openPorts(lab: TestLab, host: string): Promise<string[]> {
 
 async function answerOf(address: string, port: number): Promise<string> {
   const overTls = await ask(https, address, port);
-  if (/ALERT|CERTIFICATE/.test(overTls)) return 'nothing: it wants a certificate of the cluster';
+  if (/ALERT|CERTIFICATE/.test(overTls)) return 'none: a client certificate is required';
   return /^\d/.test(overTls) ? `${overTls}, over TLS` : `${await ask(http, address, port)}, without TLS`;
 }
 

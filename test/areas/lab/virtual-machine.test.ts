@@ -7,7 +7,7 @@ import { hasKernelOfNode, survivesLossOfPower } from '../../helpers/own-kernel.t
 const CONNTRACK =
   'modprobe nf_conntrack; cd /proc/sys/net/netfilter; cat nf_conntrack_max nf_conntrack_tcp_timeout_established nf_conntrack_tcp_timeout_close_wait';
 
-/** MiB that a node of 3 GiB keeps from its pods (docs/nodes.md). */
+/** MiB that a node of 3 GiB keeps from its pods (docs/requirements.md). */
 const RESERVED = 768;
 
 describe('a cluster with a node that is a virtual machine', () => {

@@ -108,7 +108,7 @@ describe('a cluster that has lost all its control planes with their disks', () =
       const restore = ['restore', 'all.backup', '--confirm', lab.name];
       expect(await killedAt(lab, restore, whenDone('cp-1/kube-apiserver/unit'))).toBe('SIGKILL');
     });
-    // As docs/backups.md has it, "Hosts that are gone".
+    // See "After a restore" in docs/disaster-recovery.md.
     for (const [line, name] of text.matchAll(/^.*name: (cp-[23]),.*\n/gm)) {
       await writeFile(clusterFile, (await readFile(clusterFile, 'utf8')).replace(/^.*name: cp-1,.*\n/m, `$&${line}`));
       await lab.ok('remove', name!, '--dead', '--yes');
