@@ -159,7 +159,8 @@ export async function labWith(lab: string, up: readonly string[], env: Record<st
     ok,
     on,
     everywhere,
-    kubectl: (command) => on('cp-1', `/opt/slipway/bin/kubectl --kubeconfig=/etc/kubernetes/admin.conf --cache-dir=/tmp/kubectl ${command}`),
+    kubectl: (command) =>
+      on('cp-1', `/opt/slipway/bin/kubectl --kubeconfig=/etc/kubernetes/admin.conf --cache-dir=/tmp/kubectl ${command}`),
     down: async () => {
       await ok('lab', 'down', '--name', lab);
       standing.end();

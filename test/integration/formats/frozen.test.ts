@@ -103,7 +103,9 @@ describe('written by commit 6b6f7f8f,', () => {
   test.each(['manual.backup', 'scheduled.backup'])('%s has the snapshot, the cluster file and the state directory', async (name) => {
     const identities = [(await readFile(fixture('6b6f7f8f', 'backup-identity.txt'), 'utf8')).trim()];
     const backup = await readBackup(fixture('6b6f7f8f', name), { identities });
-    expect([...backup.files.keys()]).toEqual(expect.arrayContaining(['cluster.yaml', 'cluster.lock', 'fixed.json', 'state/inventory.json']));
+    expect([...backup.files.keys()]).toEqual(
+      expect.arrayContaining(['cluster.yaml', 'cluster.lock', 'fixed.json', 'state/inventory.json']),
+    );
     const chunks = [];
     for await (const chunk of backup.snapshot()) chunks.push(chunk);
     expect(sha256Of(Buffer.concat(chunks))).toBe(backup.manifest.files.find((file) => file.name === SNAPSHOT)!.sha256);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import type { Plan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
-import type { Runner } from '../../../src/remote/types.ts';
+import type { Runner } from '../../../src/remote/runner.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { remove } from '../../../src/verbs/remove.ts';
 import { noting, type VerbPipeline } from '../../../src/verbs/run.ts';
@@ -26,7 +26,10 @@ test('what is written to the cluster file during a run stays there', async () =>
 });
 
 /** Answers every request for a list of Kubernetes objects with an empty one. */
-const emptyCluster = { host: 'cp-1', run: async () => ({ code: 0, stdout: '{"metadata":{},"items":[]}', stderr: '' }) } as unknown as Runner;
+const emptyCluster = {
+  host: 'cp-1',
+  run: async () => ({ code: 0, stdout: '{"metadata":{},"items":[]}', stderr: '' }),
+} as unknown as Runner;
 
 test('nobody is asked to agree to the removal of a host whose line cannot leave the file', async () => {
   await writeFile(file, 'spec:\n  hosts:\n    - { name: w-1, ssh: &ssh { port: 2 } }\n    - { name: w-2, ssh: *ssh }\n');
