@@ -37,7 +37,8 @@ export async function installRules(lab: LabRecord, services: readonly Service[])
     // Docker sets the FORWARD policy to DROP, which also applies to bridged packets once br_netfilter is loaded.
     `-I FORWARD -i ${bridge} -o ${bridge} -j ACCEPT`,
     `-I FORWARD -i ${bridge} ! -o ${bridge} -j ${outbound}`,
-    `-I FORWARD ! -i ${bridge} -o ${bridge} -j DROP`,
+    // Packets from another lab are left to that lab's rules, which reject and count them.
+    `-I FORWARD ! -i slab+ -o ${bridge} -j DROP`,
     `-I FORWARD ! -i ${bridge} -o ${bridge} -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT`,
     // This machine's other addresses count as outside; the gateway is part of the lab, unless the lab is offline.
     `-I INPUT -i ${bridge} ${offline ? '' : `! -d ${gateway}`} -m conntrack --ctstate NEW -j ${outbound}`,

@@ -48,5 +48,5 @@ test('an error in a long line points to its place in a narrow terminal', async (
 });
 
 test('what stands below a question is broken between words', async () => {
-  expect(await shown([], /k0sctl\.yaml/)).toContain('name a\nfile: ~/.ssh/config');
+  expect(await shown([], /\.ssh\/config/)).toContain('name a\nfile: text, CSV');
 });
