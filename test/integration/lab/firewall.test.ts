@@ -18,7 +18,7 @@ calls() {
   from=$1; shift
   for to; do
     case $to in *:*) at=$to ;; *) at=$to:80 ;; esac
-    ! ip netns exec $from timeout 2 bash -c ": </dev/tcp/\${at%:*}/\${at#*:}" 2>/dev/null || echo $to
+    ! ip netns exec $from timeout 10 bash -c ": </dev/tcp/\${at%:*}/\${at#*:}" 2>/dev/null || echo $to
   done
 }
 link outside; ip address add ${MACHINE}/24 dev to-outside; ip route add default via ${PRIVATE}

@@ -108,7 +108,7 @@ describe('an encrypted state directory', () => {
 test('a directory whose encryption or decryption was killed has all of it, and the next run ends what was begun', async () => {
   const rooms = join(parent, 'rooms');
   await mkdir(rooms);
-  await compileRooms(['base', 'engine', 'pki', 'backup'], rooms);
+  await compileRooms(['base', 'formats', 'engine', 'pki', 'backup'], rooms);
   const encrypted = await copy('encrypted');
   await encryptState(encrypted, { cluster: 'prod', passphrase });
   const run = async (mode: string, directory: string, killAt: number): Promise<boolean> => {

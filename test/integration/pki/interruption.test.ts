@@ -20,7 +20,7 @@ beforeAll(async () => {
   parent = await mkdtemp(join(tmpdir(), 'slipway-interruption-'));
   rooms = join(parent, 'rooms');
   await mkdir(rooms);
-  await compileRooms(['base', 'engine', 'pki'], rooms);
+  await compileRooms(['base', 'formats', 'engine', 'pki'], rooms);
 });
 
 afterAll(() => rm(parent, { recursive: true }));
