@@ -32,7 +32,7 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
   }
   let code: number = exitCodes.ok;
   const program = new Command('slipway')
-    .description('Turns Linux hosts that answer SSH into a Kubernetes cluster, and keeps it healthy.')
+    .description('Install and operate Kubernetes clusters on Linux hosts over SSH.')
     .version(ownVersion())
     .showHelpAfterError('(slipway --help lists the commands)')
     .configureHelp({
@@ -63,7 +63,7 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
       });
     }
   }
-  program.helpCommand('help [command]', 'what a command does, its options, and examples');
+  program.helpCommand('help [command]', 'show a command’s description, options and examples');
   if (argv.length === 0) {
     if (io.interactive) return (await import('./commands/install.ts')).start((words) => main(words, io), io);
     io.stdout.write(program.helpInformation());
@@ -146,12 +146,13 @@ function addOptions(command: Command, spec: CommandSpec): void {
 }
 
 const groups: Readonly<Record<string, string>> = {
-  artifacts: 'binaries and images: what is needed, what is here',
-  bundle: 'everything in one file, for hosts without a way out',
-  certs: 'certificates on the hosts',
-  lab: 'real hosts on this machine, to try things on',
-  secrets: 'keys that sign tokens and encrypt Secrets',
-  state: 'the state directory: its copies on the control planes, and its passphrase',
+  artifacts: 'list, fetch and lock binaries and images',
+  bundle: 'create and verify bundles for air-gapped hosts',
+  certs: 'manage certificates and CAs',
+  lab: 'run test hosts on this machine',
+  secrets: 'rotate the keys that sign tokens and encrypt Secrets',
+  state: 'share, recover and encrypt the state directory',
+  users: 'list users and revoke their access',
 };
 
 function toOption(spec: OptionSpec): Option {

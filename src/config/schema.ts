@@ -13,12 +13,12 @@ export const DEFAULT_CLUSTER_DOMAIN = 'cluster.local';
 export const LOCAL_BACKUPS = '/var/backups/slipway';
 
 const sshFields = {
-  user: fields.userName.optional().describe('Login user. Default: what ssh_config says, else your own user name.'),
-  port: fields.port.optional().describe('Port of the SSH server. Default: what ssh_config says, else 22.'),
+  user: fields.userName.optional().describe('SSH user. Default: the user in ssh_config, or your local user name.'),
+  port: fields.port.optional().describe('SSH port. Default: the port in ssh_config, or 22.'),
   identityFile: fields.path
     .optional()
     .describe(
-      'Private key. Relative to the directory of this file; ~ is your home directory. Default: the keys of the agent, then ~/.ssh/id_*.',
+      "SSH private key. Relative to the directory of this file; ~ is your home directory. Default: the SSH agent's keys, then ~/.ssh/id_*.",
     ),
   become: z
     .enum(['sudo', 'none'])
@@ -28,7 +28,7 @@ const sshFields = {
     .enum(['strict', 'accept-new', 'off'])
     .optional()
     .describe(
-      'strict refuses host keys that are not in known_hosts; accept-new records them; off does not check, and sends no password. A changed key is always refused unless off. Default: strict.',
+      'Host key checking: strict rejects keys that are not in known_hosts; accept-new adds them; off skips the check and never sends a password. A changed key is rejected unless this is off. Default: strict.',
     ),
   knownHosts: fields.path
     .optional()
@@ -36,7 +36,7 @@ const sshFields = {
   jump: z
     .union([fields.jump, z.array(fields.jump)])
     .optional()
-    .describe('Jump host [user@]host[:port], or a list of them from here outwards. Default: ProxyJump of ssh_config.'),
+    .describe('Jump host as [user@]host[:port], or a list of them in connection order. Default: ProxyJump in ssh_config.'),
 };
 
 const ssh = z.strictObject(sshFields);
@@ -48,34 +48,32 @@ const taint = z.strictObject({
 });
 
 const host = z.strictObject({
-  name: fields.nodeName
-    .optional()
-    .describe("Name of the node; must be the host's own hostname. Default: the hostname that the host reports."),
+  name: fields.nodeName.optional().describe('Node name, which must match the hostname. Default: the hostname that the host reports.'),
   address: fields.sshAddress.describe('IPv4 address or DNS name that SSH connects to.'),
   privateAddress: fields.privateAddress
     .optional()
     .describe(
-      "IPv4 address for the cluster's own traffic (node address, etcd, API server, flannel). Default: address when it is an IPv4 address, else what the host reports, and from then on that one for as long as the host has it.",
+      'IPv4 address for internal cluster traffic (node address, etcd, API server, flannel). Default: address if it is an IPv4 address; otherwise the address that the host reports, which stays in use as long as the host has it.',
     ),
   interface: fields.interfaceName
     .optional()
-    .describe("Network interface for flannel. Default: the one on the way to the other nodes' private addresses."),
+    .describe("Network interface for flannel. Default: the interface that routes to the other nodes' private addresses."),
   roles: z
     .array(z.enum(['control-plane', 'etcd', 'worker']))
     .min(1)
     .default(['worker'])
     .describe(
-      'control-plane, etcd, worker. A control-plane host takes ordinary pods only when it is a worker too. When no host has etcd, the control-plane hosts run it.',
+      'Roles of the host: control-plane, etcd, worker. A control plane host runs workloads only if it is also a worker. If no host has the etcd role, the control plane hosts run etcd.',
     ),
   labels: z
     .record(fields.labelKey, fields.labelValue.describe('Value of the label.'))
     .default({})
-    .describe('Labels of the node, kept up to date through the API.'),
+    .describe('Node labels, kept in sync through the Kubernetes API.'),
   taints: z
     .array(z.union([taint, fields.taintText]))
     .default([])
-    .describe('Taints of the node, as { key, value, effect } or key=value:Effect.'),
-  ssh: ssh.prefault({}).describe('How to reach this host; what is missing comes from spec.ssh.'),
+    .describe('Node taints, as { key, value, effect } or key=value:Effect.'),
+  ssh: ssh.prefault({}).describe('SSH settings for this host. Omitted fields are inherited from spec.ssh.'),
 });
 
 /** Where one artefact may come from; a bundle has all of them. */
@@ -83,11 +81,11 @@ const origin = [
   z.enum(['auto', 'release', 'go']),
   z.strictObject({
     mirror: fields.url.describe('URL of a mirror of the release files.'),
-    user: fields.login.optional().describe('Whom it is asked as; the password or token is in SLIPWAY_MIRROR_PASSWORD.'),
+    user: fields.login.optional().describe('User name for the mirror. Set the password or token in SLIPWAY_MIRROR_PASSWORD.'),
     insecure: z
       .boolean()
       .default(false)
-      .describe('Whether an http URL will do: whoever is on the way can change what Slipway has no digest of.'),
+      .describe('Allow an http URL. An attacker on the network path can then modify any file for which Slipway has no digest.'),
   }),
 ] as const;
 
@@ -100,61 +98,61 @@ const endpoint = z.strictObject({
     .max(60)
     .default(NOTICE_SECONDS)
     .describe(
-      'How long it may take your load balancer to notice that an API server is gone or back: an API server that restarts serves on for so long, and the next one waits as long for it.',
+      'Maximum time your load balancer needs to detect that an API server is down or up again. An API server keeps serving for this long before it restarts, and the next restart waits equally long after it is back.',
     ),
 });
 
 const network = z.strictObject({
-  podCidr: fields.cidr.default('10.244.0.0/16').describe('Addresses for pods. Cannot be changed later.'),
+  podCidr: fields.cidr.default('10.244.0.0/16').describe('Pod address range. Cannot be changed later.'),
   nodeCidrMaskSize: z
     .int()
     .min(16)
     .max(28)
     .default(24)
-    .describe('Size of the part of podCidr that each node gets. 24 has room for 254 pods on a node.'),
-  serviceCidr: fields.cidr.default('10.96.0.0/16').describe('Addresses for services, from /12 to /24. Cannot be changed later.'),
+    .describe("Prefix length of each node's subnet of podCidr. 24 allows 254 pods per node."),
+  serviceCidr: fields.cidr.default('10.96.0.0/16').describe('Service address range, from /12 to /24. Cannot be changed later.'),
   nodeCidrs: z
     .array(fields.cidr)
     .default([])
     .describe(
-      'Networks in which nodes live; firewall rules admit these networks. Default: the private networks of the hosts, up to /16, else their addresses.',
+      "Networks that contain the nodes; firewall rules allow traffic from them. Default: the hosts' private networks, up to /16, or otherwise their individual addresses.",
     ),
-  clusterDomain: fields.domain.default(DEFAULT_CLUSTER_DOMAIN).describe('DNS domain of the services. Cannot be changed later.'),
+  clusterDomain: fields.domain.default(DEFAULT_CLUSTER_DOMAIN).describe('DNS domain for Services. Cannot be changed later.'),
   flannel: z
     .strictObject({
       backend: z
         .enum(['vxlan', 'host-gw', 'wireguard', 'udp'])
         .default('vxlan')
         .describe(
-          'vxlan works on any network; host-gw is fastest but needs all nodes in one layer-2 network; wireguard encrypts; udp is slow, for old kernels on amd64 only.',
+          'vxlan works on any network; host-gw is fastest but requires all nodes on one layer 2 network; wireguard encrypts traffic; udp is slow, for old kernels on amd64 only.',
         ),
       store: z
         .enum(['kubernetes', 'etcd'])
         .default('kubernetes')
         .describe(
-          'Where flannel keeps its leases: the Kubernetes API, or etcd, where it gets a user that may write its subnets only. Cannot be changed later.',
+          "Where flannel stores subnet leases: the Kubernetes API, or etcd, with a user that can write only flannel's subnets. Cannot be changed later.",
         ),
-      mtu: z.int().min(576).max(9216).optional().describe("MTU of the pod network. Default: flannel derives it from the interface's."),
+      mtu: z.int().min(576).max(9216).optional().describe('MTU of the pod network. Default: derived by flannel from the interface MTU.'),
     })
     .prefault({})
-    .describe('The pod network.'),
+    .describe('Pod network settings.'),
   proxy: z
     .strictObject({
-      mode: z.enum(PROXY_MODES).default('iptables').describe('How kube-proxy programs services.'),
+      mode: z.enum(PROXY_MODES).default('iptables').describe('Proxy mode that kube-proxy uses to implement Services.'),
     })
     .prefault({})
-    .describe('kube-proxy.'),
+    .describe('kube-proxy settings.'),
   forwarding: z
     .enum(['scoped', 'accept'])
     .default('scoped')
     .describe(
-      'scoped lets only pod traffic through a host whose FORWARD policy is DROP; accept sets the policy of the whole host to ACCEPT.',
+      'scoped forwards only pod traffic on a host whose FORWARD policy is DROP; accept sets the policy to ACCEPT for the whole host.',
     ),
   metadataAccess: z
     .boolean()
     .default(false)
     .describe(
-      "Whether pods reach a cloud's metadata address (169.254.169.254), which gives the machine's own credentials to whoever asks. Its name server they always reach.",
+      "Allow pods to reach the cloud metadata address (169.254.169.254), which exposes the host's credentials to any client. DNS on that address is always allowed.",
     ),
 });
 
@@ -163,56 +161,63 @@ const nameServers = z.array(fields.nameServer).max(15);
 
 const coredns = z.strictObject({
   stubDomains: z
-    .record(fields.domain, nameServers.min(1).describe('Name servers of the domain.'))
+    .record(fields.domain, nameServers.min(1).describe('DNS servers for the domain.'))
     .default({})
-    .describe('Domains that name servers of their own know, such as { corp.example.com: [10.0.0.53] }.'),
+    .describe('Domains resolved by their own DNS servers, such as { corp.example.com: [10.0.0.53] }.'),
   forwarders: nameServers
     .default([])
-    .describe('Name servers for all other names outside of the cluster. Default: those of the node that CoreDNS runs on.'),
-  replicas: z.int().min(1).optional().describe('How many pods. Default: 2, and 1 on a single node.'),
+    .describe('Upstream DNS servers for all other names outside the cluster. Default: those of the node that CoreDNS runs on.'),
+  replicas: z.int().min(1).optional().describe('Number of CoreDNS pods. Default: 2, or 1 in a single-node cluster.'),
   nodeLocalCache: z
     .union([z.boolean(), z.literal('retiring')])
     .default(false)
     .describe(
-      'Whether every node keeps what CoreDNS has answered to its pods, and answers them itself. From true to false by way of retiring: it still runs, and new pods do not ask it.',
+      'Run a DNS cache on every node for its pods. To disable it, set retiring first and then false: with retiring, the cache still runs but new pods do not use it.',
     ),
   corefile: z
-    .union([fields.corefile, z.strictObject({ file: fields.path.describe('File with the text. Relative to the directory of this file.') })])
+    .union([
+      fields.corefile,
+      z.strictObject({ file: fields.path.describe('Path to the Corefile. Relative to the directory of this file.') }),
+    ])
     .optional()
-    .describe('The whole configuration of CoreDNS instead of ours, as text or { file: PATH }.'),
+    .describe('Custom Corefile that replaces the entire default configuration, as text or { file: PATH }.'),
 });
 
 const s3 = z.strictObject({
   endpoint: fields.s3Endpoint.describe(
-    'URL of the service, such as https://s3.eu-central-1.amazonaws.com or https://minio.example.com:9000.',
+    'URL of the S3 service, such as https://s3.eu-central-1.amazonaws.com or https://minio.example.com:9000.',
   ),
-  bucket: fields.bucket.describe('Name of the bucket. It must be there.'),
-  prefix: fields.objectPrefix.default('').describe('Folder in the bucket. Default: none.'),
+  bucket: fields.bucket.describe('Name of the bucket, which must already exist.'),
+  prefix: fields.objectPrefix.default('').describe('Key prefix (folder) in the bucket. Default: none.'),
   region: fields.region
     .default('us-east-1')
-    .describe('Region that requests are signed for. MinIO and Ceph have the default unless somebody gave them another.'),
+    .describe('Region used to sign requests. MinIO and Ceph use the default unless configured otherwise.'),
   credentialsFile: fields.path.describe(
-    'File with the access key, as aws configure writes it: that of [default] is taken, and kept on the hosts of etcd for root alone. Relative to the directory of this file.',
+    "Credentials file in the format that aws configure writes. The [default] profile's access key is stored on the etcd hosts, readable only by root. Relative to the directory of this file.",
   ),
   caFile: fields.path
     .optional()
     .describe(
-      'Authority that signed the certificate of the service, in PEM. Relative to the directory of this file. Default: those that the hosts trust.',
+      'CA certificate (PEM) for verifying the S3 service. Relative to the directory of this file. Default: the CAs that the hosts trust.',
     ),
   pathStyle: z
     .boolean()
     .default(true)
-    .describe('Whether the bucket stands in the path of URLs, which all services understand, or else before the name of the server.'),
+    .describe(
+      'Put the bucket name in the URL path, which all services support. If false, it is prepended to the host name (virtual-hosted style).',
+    ),
 });
 
 const spec = z.strictObject({
   kubernetes: z
     .strictObject({
-      version: fields.version.default(DEFAULT_KUBERNETES_VERSION).describe('Kubernetes version, in full: any patch of a supported minor.'),
+      version: fields.version
+        .default(DEFAULT_KUBERNETES_VERSION)
+        .describe('Full Kubernetes version: any patch release of a supported minor version.'),
     })
     .prefault({})
-    .describe('Which Kubernetes.'),
-  ssh: ssh.prefault({}).describe('How to reach the hosts; a host can override each field.'),
+    .describe('Kubernetes settings.'),
+  ssh: ssh.prefault({}).describe('SSH settings for all hosts. Each host can override any field.'),
   hosts: z.array(host).min(1).describe('The hosts of the cluster.'),
   network: network.prefault({}).describe('Pod, service and node networks.'),
   runtime: z
@@ -221,12 +226,12 @@ const spec = z.strictObject({
       registryMirrors: z
         .array(
           z.strictObject({
-            registry: fields.registry.describe('Registry that is mirrored, such as docker.io.'),
+            registry: fields.registry.describe('Registry to mirror, such as docker.io.'),
             endpoints: z.array(fields.url).min(1).describe('URLs of the mirrors, tried in this order before the registry itself.'),
           }),
         )
         .default([])
-        .describe('Mirrors that the nodes ask first.'),
+        .describe('Registry mirrors that nodes try first when pulling images.'),
     })
     .prefault({})
     .describe('The container runtime.'),
@@ -236,9 +241,12 @@ const spec = z.strictObject({
         .union([z.literal('node-local'), endpoint])
         .default('node-local')
         .describe(
-          'How nodes reach the API: node-local runs a small load balancer on every node; { host, port } names a load balancer of your own.',
+          'How nodes reach the API server: node-local runs a small load balancer on every node; { host, port } uses your external load balancer.',
         ),
-      certSANs: z.array(fields.certificateName).default([]).describe("More DNS names and IPv4 addresses for the API server's certificate."),
+      certSANs: z
+        .array(fields.certificateName)
+        .default([])
+        .describe("Additional DNS names and IPv4 addresses for the API server's certificate."),
     })
     .prefault({})
     .describe('The Kubernetes API.'),
@@ -248,7 +256,7 @@ const spec = z.strictObject({
         .union([
           ...origin,
           z.strictObject({
-            bundle: fields.path.describe('Bundle file made by slipway bundle create. Relative to the directory of this file.'),
+            bundle: fields.path.describe('Bundle file created by slipway bundle create. Relative to the directory of this file.'),
           }),
         ])
         .default('auto')
@@ -259,7 +267,7 @@ const spec = z.strictObject({
           z.union([...origin]).describe(`auto | release | { mirror: URL } | go, for one of ${ARTEFACT_NAMES.join(', ')}.`),
         )
         .default({})
-        .describe('Artefacts that come from elsewhere than the others, such as { containerd: { mirror: URL } }.'),
+        .describe('Source overrides for individual artifacts, such as { containerd: { mirror: URL } }.'),
       versions: z
         .partialRecord(
           z.enum(VERSIONED_ARTIFACTS),
@@ -272,23 +280,21 @@ const spec = z.strictObject({
       verifySignatures: z
         .boolean()
         .default(false)
-        .describe('Whether binaries of Kubernetes that are downloaded must have its signature. Needs cosign on this machine.'),
+        .describe('Require a valid Kubernetes release signature on downloaded Kubernetes binaries. Requires cosign on this machine.'),
     })
     .prefault({})
-    .describe('The binaries and images.'),
+    .describe('Sources and versions of binaries and images.'),
   addons: z
     .strictObject({
-      coredns: z.union([z.boolean(), coredns]).default(true).describe('DNS for services; a mapping sets how it answers.'),
-      metricsServer: z.boolean().default(false).describe('Metrics for kubectl top and autoscaling.'),
+      coredns: z.union([z.boolean(), coredns]).default(true).describe('Install CoreDNS for cluster DNS. Use a mapping to configure it.'),
+      metricsServer: z.boolean().default(false).describe('Install metrics-server, for kubectl top and autoscaling.'),
       manifests: z
         .array(fields.path)
         .default([])
-        .describe(
-          'Manifests of your own to apply, as files or directories, which are read recursively. Relative to the directory of this file.',
-        ),
+        .describe('Custom manifests to apply, as files or directories (read recursively). Relative to the directory of this file.'),
     })
     .prefault({})
-    .describe('What runs on top.'),
+    .describe('Cluster add-ons.'),
   components: z
     .partialRecord(
       z.enum(COMPONENT_NAMES),
@@ -297,7 +303,7 @@ const spec = z.strictObject({
           args: z
             .record(fields.flagName, fields.flagValue)
             .default({})
-            .describe('Flags without their dashes, such as { v: 4 }; checked against the flags that the component itself prints.'),
+            .describe("Flags without the leading dashes, such as { v: 4 }. They are validated against the component's --help output."),
         })
         .describe(`One of ${COMPONENT_NAMES.join(', ')}.`),
     )
@@ -307,38 +313,38 @@ const spec = z.strictObject({
     .strictObject({
       schedule: fields.calendar
         .default('daily')
-        .describe('When, as OnCalendar of systemd: daily, 04:30, Mon..Fri 22:00, or *-*-* 00/6:00 for every six hours.'),
+        .describe('Schedule in systemd OnCalendar format: daily, 04:30, Mon..Fri 22:00, or *-*-* 00/6:00 for every six hours.'),
       recipients: z
         .array(fields.recipient)
         .min(1)
-        .describe('Public keys of age, one for each private key that is to open the backups: age-keygen makes a pair.'),
+        .describe('age public keys. Each matching private key can decrypt the backups. Create a key pair with age-keygen.'),
       to: z
-        .array(z.union([fields.hostDirectory, z.strictObject({ s3: s3.describe('A bucket of an S3 service.') })]))
+        .array(z.union([fields.hostDirectory, z.strictObject({ s3: s3.describe('An S3-compatible bucket.') })]))
         .min(1)
         .default([LOCAL_BACKUPS])
         .describe(
-          `Directories on the hosts of etcd, such as one on an NFS mount, and buckets as { s3: ... }; each gets every backup. They must be there: only ${LOCAL_BACKUPS} is made.`,
+          `Destinations: directories on the etcd hosts, such as an NFS mount, and buckets as { s3: ... }. Each receives every backup and must already exist; only ${LOCAL_BACKUPS} is created automatically.`,
         ),
-      keep: z.int().min(1).default(7).describe('How many of the scheduled backups stay in each of these places.'),
+      keep: z.int().min(1).default(7).describe('Number of scheduled backups to keep in each destination.'),
     })
     .optional()
-    .describe('Backups that the hosts make by themselves. Default: none.'),
+    .describe('Scheduled backups, run by the hosts. Default: none.'),
   rollout: z
     .strictObject({
       maxUnavailable: z
         .union([z.int().min(1), fields.percentage])
         .default('10%')
         .describe(
-          'How many nodes may be away at once while what runs on them changes, as a number or a percentage of all nodes (at least one). The first batch is a single node.',
+          'Maximum number of nodes that can be unavailable during a rolling update, as a number or a percentage of all nodes (at least one). The first batch is a single node.',
         ),
       timeoutSeconds: z
         .int()
         .min(30)
         .default(180)
-        .describe('How long what was started on a host may take until it serves. A change that takes longer is put back.'),
+        .describe('Time allowed for a component to become healthy after it starts. A change that takes longer is rolled back.'),
     })
     .prefault({})
-    .describe('How changes reach hosts that serve.'),
+    .describe('Rolling update settings for a running cluster.'),
   pki: z
     .strictObject({
       certificateDays: z
@@ -347,38 +353,38 @@ const spec = z.strictObject({
         .max(3650)
         .optional()
         .describe(
-          'The longest lifetime of certificates between components, for policies that demand one. Every upgrade then renews them, and status fails 30 days before one expires. Default: they last as long as their CA.',
+          'Maximum lifetime of component certificates, for policies that require one. If set, every upgrade renews them, and status fails 30 days before one expires. Default: they are valid as long as their CA.',
         ),
     })
     .prefault({})
-    .describe('Certificates between components.'),
+    .describe('Certificates that components use to authenticate each other.'),
   hardening: z
     .strictObject({
       privateUnits: z
         .boolean()
         .default(false)
         .describe(
-          'The unit files of etcd, the control plane and the kubelet get mode 0600, which the CIS benchmark scores. They hold no secret, and systemd warns of that mode at each reload.',
+          'Set mode 0600 on the unit files of etcd, the control plane and the kubelet, as scored by the CIS benchmark. The files contain no secrets, and systemd warns about this mode on every reload.',
         ),
     })
     .prefault({})
-    .describe('What an audit may ask for beyond the defaults.'),
+    .describe('Optional hardening for compliance audits.'),
 });
 
 /** The cluster file, version 1: the one source of types, defaults, documentation and the JSON Schema. */
 export const clusterFileSchema = z
   .strictObject({
     apiVersion: z.literal(API_VERSION).default(API_VERSION).describe('Version of this file format.'),
-    kind: z.literal(KIND).default(KIND).describe('Kind of this file.'),
+    kind: z.literal(KIND).default(KIND).describe('Kind of document.'),
     metadata: z
       .strictObject({
         name: fields.clusterName.default('kubernetes').describe('Name of the cluster, used for files and kubeconfig contexts.'),
       })
       .prefault({})
-      .describe('About the cluster.'),
-    spec: spec.describe('What the cluster should be.'),
+      .describe('Cluster metadata.'),
+    spec: spec.describe('Desired state of the cluster.'),
   })
-  .describe('The cluster file of Slipway.');
+  .describe('Slipway cluster file.');
 
 /** The file after the schema: defaults applied, paths not yet resolved, hosts not yet merged with spec.ssh. */
 export type ClusterFile = z.output<typeof clusterFileSchema>;

@@ -29,7 +29,7 @@ let cached: JsonSchema | undefined;
 export function fileShape(): JsonSchema {
   cached ??= {
     ...(z.toJSONSchema(clusterFileSchema, { io: 'input' }) as JsonSchema),
-    patternProperties: { '^x-': { description: 'Your own: nothing reads it, and aliases find their anchors there.' } },
+    patternProperties: { '^x-': { description: 'Extension field, ignored by Slipway. Use it to hold YAML anchors.' } },
   };
   return cached;
 }

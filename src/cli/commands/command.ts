@@ -36,19 +36,19 @@ export type Handler = (call: { args: readonly string[]; options: Record<string, 
 /** Of every command that prints a document. */
 const output: OptionSpec = {
   flags: '-o, --output <format>',
-  description: 'form of the result',
+  description: 'output format',
   choices: ['text', 'json', 'yaml'],
   default: 'text',
 };
 
 /** The options of every command that works on a cluster file. */
 const clusterOptions: readonly OptionSpec[] = [
-  { flags: '-f, --file <file>', description: 'the cluster file', default: 'cluster.yaml' },
-  { flags: '--events <file>', description: 'write what happens as JSON lines to a file, or to standard output with -' },
-  { flags: '--no-input', description: 'never ask anything: fail instead' },
+  { flags: '-f, --file <file>', description: 'cluster file', default: 'cluster.yaml' },
+  { flags: '--events <file>', description: 'write events as JSON lines to a file, or to standard output with -' },
+  { flags: '--no-input', description: 'fail instead of prompting for input' },
   { flags: '-v, --verbose', description: 'show every step', default: false },
-  { flags: '-q, --quiet', description: 'print the result and errors alone; asks nothing', default: false },
-  { flags: '--no-color', description: 'no colours' },
+  { flags: '-q, --quiet', description: 'print only the result and errors; never prompt', default: false },
+  { flags: '--no-color', description: 'disable colored output' },
 ];
 
 /** All options of a command, its own ones first: one of them may take the place of a shared one. */

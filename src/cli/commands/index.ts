@@ -2,7 +2,7 @@ import type { CommandSpec, OptionSpec } from './command.ts';
 
 const limit: OptionSpec = {
   flags: '--limit <hosts>',
-  description: 'plan and change only these hosts: names, separated by commas; with ! before them, all but these',
+  description: 'limit to these hosts (comma-separated names); prefix with ! to exclude them instead',
   many: true,
 };
 const deleteData: OptionSpec = {
@@ -12,44 +12,44 @@ const deleteData: OptionSpec = {
 };
 const acceptOutage: OptionSpec = {
   flags: '--accept-outage',
-  description: 'also change what cuts pods off from each other for a while: the backend of flannel',
+  description: 'allow changes that temporarily interrupt pod traffic (switching the flannel backend)',
   default: false,
 };
 const skipUnreachable: OptionSpec = {
   flags: '--skip-unreachable',
-  description: 'go on without hosts that cannot be reached; status tells what they are owed',
+  description: 'skip unreachable hosts; status reports their pending changes',
   default: false,
 };
-const yes: OptionSpec = { flags: '-y, --yes', description: 'do not ask, do it', default: false };
-const skipCheck: OptionSpec = { flags: '--skip-check <check>', description: 'leave a check out that is made before the run', many: true };
-const skipping: readonly OptionSpec[] = [skipCheck, { flags: '--skip-phase <phase>', description: 'leave a phase out', many: true }];
+const yes: OptionSpec = { flags: '-y, --yes', description: 'skip the confirmation prompt', default: false };
+const skipCheck: OptionSpec = { flags: '--skip-check <check>', description: 'skip a preflight check', many: true };
+const skipping: readonly OptionSpec[] = [skipCheck, { flags: '--skip-phase <phase>', description: 'skip a phase', many: true }];
 /** Of every command that brings hosts to what the cluster file says. */
 const changing: readonly OptionSpec[] = [yes, ...skipping];
 const arch: readonly OptionSpec[] = [
   {
     flags: '--arch <name>',
-    description: 'processors of the hosts: amd64 or arm64; default: those of the bundle, else those in cluster.lock, else this machine’s',
+    description: 'host architecture: amd64 or arm64; default: from the bundle, then cluster.lock, then this machine',
     many: true,
   },
 ];
-const lab = [{ flags: '--name <name>', description: 'which lab', default: 'lab' }];
+const lab = [{ flags: '--name <name>', description: 'lab name', default: 'lab' }];
 
 /** How --help orders them: the first word of each command. */
 export const sections: Readonly<Record<string, readonly string[]>> = {
-  'A new cluster:': ['install', 'init', 'validate', 'plan', 'apply'],
-  'A cluster that runs:': [
+  'Create a cluster:': ['install', 'init', 'validate', 'plan', 'apply'],
+  'Operate a cluster:': [
     ...['status', 'verify', 'repair', 'join', 'remove', 'upgrade'],
     ...['kubeconfig', 'users', 'certs', 'secrets', 'backup', 'restore', 'state', 'reset'],
   ],
-  'What goes to the hosts:': ['artifacts', 'bundle'],
-  'More:': ['lab', 'explain', 'logs', 'doctor', 'completion', 'version'],
+  'Artifacts and bundles:': ['artifacts', 'bundle'],
+  'Other commands:': ['lab', 'explain', 'logs', 'doctor', 'completion', 'version'],
 };
 
 /** Every command, the common ones first. */
 export const commands: readonly CommandSpec[] = [
   {
     name: 'install',
-    summary: 'from bare hosts to a cluster: ask the questions where there is no cluster file yet, then apply',
+    summary: 'install a cluster: run the setup wizard if there is no cluster file, then apply',
     cluster: true,
     documents: ['Run'],
     options: changing,
@@ -59,7 +59,7 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'init',
     arguments: '[file]',
-    summary: 'ask the questions, look at the hosts meanwhile, write the cluster file',
+    summary: 'create a cluster file with the setup wizard, which inspects the hosts',
     options: [
       {
         flags: '--host <hosts>',
@@ -67,39 +67,39 @@ export const commands: readonly CommandSpec[] = [
           'hosts: [name=][user@]address[:port], ranges such as 10.0.0.[11-14], or a file (text, CSV, Ansible inventory, ssh_config)',
         many: true,
       },
-      { flags: '--user <name>', description: 'who logs in' },
+      { flags: '--user <name>', description: 'SSH user' },
       { flags: '--port <number>', description: 'SSH port' },
-      { flags: '--identity-file <file>', description: 'private key' },
-      { flags: '--known-hosts <file>', description: 'where the hosts’ keys are' },
-      { flags: '--jump <host>', description: 'jump host', many: true },
-      { flags: '--name <name>', description: 'the cluster’s name' },
-      { flags: '--kubernetes-version <version>', description: 'which Kubernetes' },
-      { flags: '--control-planes <count>', description: 'how many hosts are control planes, or which: a,b,c' },
-      { flags: '--control-plane-pods <yes|no>', description: 'whether control planes take ordinary pods', choices: ['yes', 'no'] },
-      { flags: '--private-network <cidr>', description: 'the network for the cluster’s own traffic' },
+      { flags: '--identity-file <file>', description: 'SSH private key' },
+      { flags: '--known-hosts <file>', description: 'known_hosts file' },
+      { flags: '--jump <host>', description: 'SSH jump host', many: true },
+      { flags: '--name <name>', description: 'cluster name' },
+      { flags: '--kubernetes-version <version>', description: 'Kubernetes version' },
+      { flags: '--control-planes <count>', description: 'number of control plane hosts, or their names: a,b,c' },
+      { flags: '--control-plane-pods <yes|no>', description: 'run workloads on control plane nodes', choices: ['yes', 'no'] },
+      { flags: '--private-network <cidr>', description: 'network for internal cluster traffic' },
       {
         flags: '--flannel <backend>',
-        description: 'how pods reach pods on other nodes',
+        description: 'flannel backend for pod traffic between nodes',
         choices: ['vxlan', 'host-gw', 'wireguard', 'udp'],
       },
-      { flags: '--pod-cidr <cidr>', description: 'the network of pods' },
-      { flags: '--service-cidr <cidr>', description: 'the network of services' },
+      { flags: '--pod-cidr <cidr>', description: 'pod address range' },
+      { flags: '--service-cidr <cidr>', description: 'Service address range' },
       { flags: '--metrics-server', description: 'install metrics-server' },
       { flags: '--backup-to <destination>', description: 'off-host backups: a directory on the hosts, or https://SERVER/BUCKET' },
-      { flags: '--backup-recipient <key>', description: 'the age public key that backups are encrypted with' },
-      { flags: '--backup-credentials <file>', description: 'the file with the access key of the bucket' },
-      { flags: '--no-connect', description: 'do not look at the hosts' },
-      { flags: '--force', description: 'overwrite a file that is there', default: false },
-      { flags: '-y, --yes', description: 'take every proposal, ask nothing', default: false },
-      { flags: '--no-input', description: 'never ask anything: fail instead' },
-      { flags: '--no-color', description: 'no colours' },
+      { flags: '--backup-recipient <key>', description: 'age public key for encrypting backups' },
+      { flags: '--backup-credentials <file>', description: 'file with the bucket’s access key' },
+      { flags: '--no-connect', description: 'do not connect to the hosts' },
+      { flags: '--force', description: 'overwrite an existing file', default: false },
+      { flags: '-y, --yes', description: 'accept all suggested values without prompting', default: false },
+      { flags: '--no-input', description: 'fail instead of prompting for input' },
+      { flags: '--no-color', description: 'disable colored output' },
     ],
     examples: ['slipway init', 'slipway init --yes --host 10.0.0.[11-13] --user admin --identity-file ~/.ssh/id_ed25519'],
     load: async () => (await import('./init.ts')).init,
   },
   {
     name: 'validate',
-    summary: 'check the cluster file alone, without any connection',
+    summary: 'validate the cluster file without connecting to any host',
     cluster: true,
     documents: ['Validation'],
     examples: ['slipway validate', 'slipway validate -f prod/cluster.yaml -o json'],
@@ -107,11 +107,11 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'plan',
-    summary: 'show what apply would do; changes nothing',
+    summary: 'show what apply would change (dry run)',
     cluster: true,
     documents: ['Plan'],
     options: [
-      { flags: '--detailed-exitcode', description: 'exit with 2 when changes are pending', default: false },
+      { flags: '--detailed-exitcode', description: 'exit with code 2 if changes are pending', default: false },
       { flags: '--out <file>', description: 'save the plan for slipway apply FILE' },
       limit,
       skipUnreachable,
@@ -125,7 +125,7 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'apply',
     arguments: '[plan]',
-    summary: 'make the hosts what the cluster file says',
+    summary: 'install or update the cluster to match the cluster file',
     cluster: true,
     documents: ['Run'],
     options: [
@@ -135,7 +135,7 @@ export const commands: readonly CommandSpec[] = [
       deleteData,
       {
         flags: '--cluster-id <id>',
-        description: 'also change hosts that were given the authorities of this other cluster: to bring them back',
+        description: 'also reclaim hosts that were overwritten with the CAs of the cluster with this ID',
       },
       ...changing,
     ],
@@ -144,23 +144,26 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'upgrade',
-    summary: 'take the running cluster to another version of Kubernetes, one host after the other',
+    summary: 'upgrade Kubernetes with a rolling update',
     cluster: true,
     documents: ['Run', 'Plan'],
     options: [
-      { flags: '--to <version>', description: 'default: the newest patch of the running minor, else of the next one' },
-      { flags: '--plan', description: 'only look: what stands in the way, and every step in its order', default: false },
-      { flags: '--rollback', description: 'back to the version that the cluster had before its last upgrade', default: false },
+      {
+        flags: '--to <version>',
+        description: 'target version; default: the latest patch of the current minor version, or of the next if already on it',
+      },
+      { flags: '--plan', description: 'dry run: show blockers and all steps in order', default: false },
+      { flags: '--rollback', description: 'roll back to the version before the last upgrade', default: false },
       {
         flags: '--max-unavailable <nodes>',
-        description: 'how many nodes have their turn at once, such as 3 or 20%; default: as the cluster file says',
+        description: 'nodes to upgrade at once, such as 3 or 20%; default: spec.rollout.maxUnavailable',
       },
-      { flags: '--keep <count>', description: 'how many earlier versions of each program and image stay on the hosts', default: '1' },
+      { flags: '--keep <count>', description: 'number of previous versions of each binary and image to keep on the hosts', default: '1' },
       // Pods that were to take their place may be on a node that has just died: Kubernetes gives them up after 350 s.
-      { flags: '--drain-timeout <seconds>', description: 'how long pods may take to leave a node', default: '420' },
+      { flags: '--drain-timeout <seconds>', description: 'time limit for draining a node', default: '420' },
       {
         flags: '--force',
-        description: 'delete pods without a controller too, do not ask disruption budgets, and go on where it may get stuck',
+        description: 'delete pods that have no controller, ignore PodDisruptionBudgets, and continue even if the upgrade may stall',
         default: false,
       },
       skipUnreachable,
@@ -172,14 +175,14 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'join',
     arguments: '[hosts...]',
-    summary: 'add hosts to the running cluster, touching them and one control plane',
+    summary: 'add hosts to a running cluster, changing only them and one control plane host',
     cluster: true,
     documents: ['Run'],
     options: [
-      { flags: '--address <address>', description: 'a host that is not in the cluster file yet: it is added there' },
-      { flags: '--name <name>', description: 'its name; default: its hostname' },
-      { flags: '--private-address <address>', description: 'its address among the nodes, where that is another' },
-      { flags: '--role <role>', description: 'its role: worker, control-plane or etcd', many: true },
+      { flags: '--address <address>', description: 'address of a new host to add to the cluster file' },
+      { flags: '--name <name>', description: 'name of the new host; default: its hostname' },
+      { flags: '--private-address <address>', description: 'address of the new host for cluster traffic, if different from --address' },
+      { flags: '--role <role>', description: 'role of the new host: worker, control-plane or etcd', many: true },
       ...changing,
     ],
     examples: [
@@ -192,14 +195,14 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'remove',
     arguments: '<hosts...>',
-    summary: 'drain hosts, take them out of the cluster and its file, and give them back as they were found',
+    summary: 'drain hosts, remove them from the cluster and the cluster file, and restore their original state',
     cluster: true,
     documents: ['Run'],
     options: [
-      { flags: '--dead', description: 'they are gone for ever: nothing is done on them', default: false },
-      { flags: '--force', description: 'delete pods without a controller too, and do not ask disruption budgets', default: false },
-      { ...deleteData, description: 'give up the PersistentVolumes that only these nodes can reach, and delete them and their claims' },
-      { flags: '--timeout <seconds>', description: 'how long pods may take to leave', default: '300' },
+      { flags: '--dead', description: 'the hosts are permanently lost: run nothing on them', default: false },
+      { flags: '--force', description: 'delete pods that have no controller, and ignore PodDisruptionBudgets', default: false },
+      { ...deleteData, description: 'delete PersistentVolumes that only these nodes can access, and their claims' },
+      { flags: '--timeout <seconds>', description: 'time limit for draining', default: '300' },
       yes,
     ],
     examples: ['slipway remove w-3', 'slipway remove cp-2 --dead'],
@@ -207,20 +210,20 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'verify',
-    summary: 'check that every component really works',
+    summary: 'test that every cluster component works',
     cluster: true,
     documents: ['VerifyReport', 'NetworkReport'],
     options: [
-      { flags: '--report <file>', description: 'also write a report: .html for people, .json, or .xml (JUnit)' },
-      { flags: '--deep', description: 'ports of nodes that lead to pods, and the way out of pods, too', default: false },
+      { flags: '--report <file>', description: 'also write a report: .html, .json or .xml (JUnit)' },
+      { flags: '--deep', description: 'also test host ports, outbound access from pods, and all pairs of pods', default: false },
       {
         flags: '--wait <seconds>',
         description:
-          'how long daemons and nodes may need to come up; without it 10, and up to 90 after a host or all API servers have started',
+          'time to wait for daemons and nodes to be ready; default: 10, or up to 90 after a host or all API servers have started',
       },
       {
         flags: '--network',
-        description: 'only which host reaches which on the ports that the cluster needs, also before it is installed',
+        description: 'only test connectivity between hosts on the required ports; also works before installation',
         default: false,
       },
       skipCheck,
@@ -230,23 +233,23 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'status',
-    summary: 'what is wrong and what to do about it; hosts, versions, certificates; what somebody changed',
+    summary: 'show problems and suggested fixes, hosts, versions, certificates and configuration drift',
     cluster: true,
     documents: ['Status'],
     options: [
       {
         flags: '--drift',
-        description: 'compare every host with what it was brought to; exit with 2 when anything differs',
+        description: 'compare every host with its last applied configuration; exit with code 2 on drift',
         default: false,
       },
-      { flags: '--exit-code', description: 'exit with 2 when something is wrong', default: false },
+      { flags: '--exit-code', description: 'exit with code 2 if there is a problem', default: false },
     ],
     examples: ['slipway status', 'slipway status --exit-code', 'slipway status --drift', 'slipway status -o json'],
     load: async () => (await import('./status.ts')).status,
   },
   {
     name: 'repair',
-    summary: 'bring back what somebody changed on the hosts, and nothing else',
+    summary: 'revert configuration drift on the hosts, without applying other changes',
     cluster: true,
     documents: ['Run'],
     options: [limit, skipUnreachable, ...changing],
@@ -255,11 +258,11 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'backup',
-    summary: 'write etcd’s data and all keys of the cluster to one encrypted file, tried before it counts',
+    summary: 'back up etcd and all cluster keys to one encrypted, verified file',
     cluster: true,
     options: [
-      { flags: '--output <file>', description: 'the backup; default: NAME-TIME.backup' },
-      { flags: '--recipient <key>', description: 'encrypt to this public key of age, not to a passphrase', many: true },
+      { flags: '--output <file>', description: 'backup file; default: NAME-TIME.backup' },
+      { flags: '--recipient <key>', description: 'encrypt with this age public key instead of a passphrase', many: true },
     ],
     examples: ['slipway backup', 'slipway backup --output /mnt/backups/prod.backup --recipient age1...'],
     load: async () => (await import('./backup.ts')).backup,
@@ -267,21 +270,21 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'restore',
     arguments: '[backup]',
-    summary: 'bring the cluster back from a backup or a snapshot, or etcd from the one member that is left of it',
+    summary: 'restore the cluster from a backup or snapshot, or rebuild etcd from a surviving member',
     cluster: true,
     documents: ['Run'],
     options: [
-      { flags: '--identity <file>', description: 'the private key of age that opens the backup' },
-      { flags: '--snapshot [name]', description: 'no backup: a local etcd snapshot; default: the newest on any member' },
+      { flags: '--identity <file>', description: 'age private key for decrypting the backup' },
+      { flags: '--snapshot [name]', description: 'restore a local etcd snapshot instead of a backup; default: the newest on any member' },
       {
         flags: '--before-upgrade',
-        description: 'no backup: what the last upgrade has saved; after slipway upgrade --rollback',
+        description: 'restore the data saved by the last upgrade instead of a backup; use after slipway upgrade --rollback',
         default: false,
       },
-      { flags: '--from-member <host>', description: 'no backup: the host whose etcd is left' },
-      { flags: '--others-are-gone', description: 'the other members that cannot be reached will never come back', default: false },
-      { flags: '--discard', description: 'only delete the data that earlier restores have put aside', default: false },
-      { flags: '--confirm <name>', description: 'the cluster’s name, where nobody can be asked for it' },
+      { flags: '--from-member <host>', description: 'rebuild etcd from the surviving member on this host instead of a backup' },
+      { flags: '--others-are-gone', description: 'confirm that the unreachable etcd members are permanently lost', default: false },
+      { flags: '--discard', description: 'only delete the old data kept by earlier restores', default: false },
+      { flags: '--confirm <name>', description: 'confirm with the cluster name, for non-interactive use' },
       yes,
       skipCheck,
     ],
@@ -296,26 +299,30 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'state push',
-    summary: 'leave an encrypted copy of the state directory on the control planes, for other operators',
+    summary: 'store an encrypted copy of the state directory on the control plane hosts, for other operators',
     cluster: true,
     examples: ['slipway state push'],
     load: async () => (await import('./state.ts')).push,
   },
   {
     name: 'state pull',
-    summary: 'bring the state directory from the control planes to this machine',
+    summary: 'download the state directory from the control plane hosts',
     cluster: true,
-    options: [{ flags: '--identity <file>', description: 'the private key of age that opens the copy' }],
+    options: [{ flags: '--identity <file>', description: 'age private key for decrypting the copy' }],
     examples: ['slipway state pull', 'slipway state pull --identity key.txt'],
     load: async () => (await import('./state.ts')).pull,
   },
   {
     name: 'state recover',
-    summary: 'take over a running cluster whose state directory is lost: read its keys from the control planes, and rotate to new CAs',
+    summary: 'recover a lost state directory: read the keys from the running control plane hosts, then rotate to new CAs',
     cluster: true,
     documents: ['Run'],
     options: [
-      { flags: '--pause', description: 'stop while old and new CAs are both trusted, to restart pods that use the API', default: false },
+      {
+        flags: '--pause',
+        description: 'pause while both old and new CAs are trusted, so you can restart pods that use the API',
+        default: false,
+      },
       yes,
       skipCheck,
     ],
@@ -324,28 +331,28 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'state encrypt',
-    summary: 'encrypt the private keys and secrets of the state directory with a passphrase',
+    summary: 'encrypt the private keys and secrets in the state directory with a passphrase',
     cluster: true,
     examples: ['slipway state encrypt'],
     load: async () => (await import('./state.ts')).encrypt,
   },
   {
     name: 'state decrypt',
-    summary: 'the inverse: every command works without the passphrase again',
+    summary: 'decrypt the state directory, so that commands no longer need the passphrase',
     cluster: true,
     examples: ['slipway state decrypt'],
     load: async () => (await import('./state.ts')).decrypt,
   },
   {
     name: 'reset',
-    summary: 'give the hosts back as they were found',
+    summary: 'uninstall the cluster and restore the hosts to their original state',
     cluster: true,
     documents: ['Run'],
     options: [
       limit,
-      { flags: '--confirm <name>', description: 'the cluster’s name, where nobody can be asked for it' },
-      { flags: '--cluster-id <id>', description: 'the id of the cluster on the hosts, where its state directory is lost for good' },
-      { flags: '--skip-backup', description: 'do not save a final backup of etcd in the state directory', default: false },
+      { flags: '--confirm <name>', description: 'confirm with the cluster name, for non-interactive use' },
+      { flags: '--cluster-id <id>', description: 'ID of the cluster on the hosts, if its state directory is permanently lost' },
+      { flags: '--skip-backup', description: 'do not save a final etcd backup in the state directory', default: false },
       yes,
     ],
     examples: ['slipway reset', 'slipway reset --confirm production', 'slipway reset --limit w-3'],
@@ -353,21 +360,25 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'certs status',
-    summary: 'every certificate as its host has it, and the days that are left; exits with 2 when one ends soon',
+    summary: 'list the certificates on the hosts and their days remaining; exits with code 2 if any expires soon',
     cluster: true,
     documents: ['CertificateList'],
-    options: [{ flags: '--within <days>', description: 'what soon means', default: '30' }],
+    options: [{ flags: '--within <days>', description: 'number of days that counts as expiring soon', default: '30' }],
     examples: ['slipway certs status', 'slipway certs status --within 90 -o json'],
     load: async () => (await import('./certs.ts')).status,
   },
   {
     name: 'certs renew',
     arguments: '[names...]',
-    summary: 'issue certificates anew, all or those named as certs status shows them; also when all have ended',
+    summary: 'renew all certificates or the named ones (see certs status), even if all have expired',
     cluster: true,
     documents: ['Run', 'Plan'],
     options: [
-      { flags: '--plan', description: 'only look: what is issued, and what restarts for it', default: false },
+      {
+        flags: '--plan',
+        description: 'dry run: show which certificates would be issued and which components would restart',
+        default: false,
+      },
       skipUnreachable,
       ...changing,
     ],
@@ -377,7 +388,7 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'certs rotate-ca',
     arguments: '[authorities...]',
-    summary: 'replace the authorities that sign certificates, all or those named as certs status shows them; or go on with it',
+    summary: 'rotate all CAs except custom ones, or the named ones (see certs status), or resume a rotation',
     cluster: true,
     documents: ['Run'],
     options: [yes, skipCheck],
@@ -387,13 +398,13 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'certs use-ca',
     arguments: '<authority>',
-    summary: 'have an authority of your company sign certificates of this cluster; without --key it signs where its key is',
+    summary: 'use a custom CA for the cluster’s certificates; without --key, they are signed externally',
     cluster: true,
     documents: ['Run'],
     options: [
-      { flags: '--cert <file>', description: 'its certificate (PEM)' },
-      { flags: '--key <file>', description: 'its private key, without a passphrase' },
-      { flags: '--chain <file>', description: 'the certificates above it, up to the root' },
+      { flags: '--cert <file>', description: 'CA certificate (PEM)' },
+      { flags: '--key <file>', description: 'CA private key, without a passphrase' },
+      { flags: '--chain <file>', description: 'certificate chain from the CA’s issuer up to the root' },
       yes,
       skipCheck,
     ],
@@ -403,16 +414,16 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'certs requests',
     arguments: '[names...]',
-    summary: 'write a request (CSR) for each certificate that only an authority elsewhere can sign, and that is missing or near its end',
+    summary: 'write a certificate signing request (CSR) for each externally signed certificate that is missing or expires soon',
     cluster: true,
-    options: [{ flags: '--out <directory>', description: 'where to; default: NAME-requests' }],
+    options: [{ flags: '--out <directory>', description: 'output directory; default: NAME-requests' }],
     examples: ['slipway certs requests', 'slipway certs requests kube-apiserver --out csr'],
     load: async () => (await import('./certs.ts')).requests,
   },
   {
     name: 'certs import',
     arguments: '<files...>',
-    summary: 'take certificates that were signed elsewhere; the next apply gives them to the hosts',
+    summary: 'import externally signed certificates; the next apply installs them on the hosts',
     cluster: true,
     examples: ['slipway certs import signed/*.crt'],
     load: async () => (await import('./certs.ts')).importSigned,
@@ -420,13 +431,13 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'secrets rotate',
     arguments: '[keys...]',
-    summary: 'replace the key that signs tokens of service accounts, and the one that Secrets are encrypted with in etcd',
+    summary: 'rotate the service account signing key and the key that encrypts Secrets in etcd',
     cluster: true,
     documents: ['Run'],
     options: [
       {
         flags: '--now',
-        description: 'do not accept the former service-account-key until pods have new tokens: some wait for theirs up to an hour',
+        description: 'stop accepting the old service-account-key immediately; pods may wait up to an hour for new tokens',
         default: false,
       },
       yes,
@@ -437,17 +448,21 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'kubeconfig',
-    summary: 'make a kubeconfig for an administrator, or for somebody with fewer rights',
+    summary: 'create a kubeconfig for an administrator or a user with limited permissions',
     cluster: true,
     options: [
-      { flags: '--out <file>', description: 'write it there, readable by you alone; what the file has of other clusters stays' },
-      { flags: '--merge', description: 'the same with the file that kubectl uses: $KUBECONFIG, or ~/.kube/config', default: false },
-      { flags: '--user <name>', description: 'who it is for, as the audit log will show; needs --role or --group' },
-      { flags: '--role <role>', description: 'bind this role to it', choices: ['view', 'edit', 'admin', 'cluster-admin'] },
+      { flags: '--out <file>', description: 'write to this file, readable only by you; entries for other clusters are kept' },
+      {
+        flags: '--merge',
+        description: 'like --out, but write to the file that kubectl uses: $KUBECONFIG or ~/.kube/config',
+        default: false,
+      },
+      { flags: '--user <name>', description: 'user name, as shown in the audit log; requires --role or --group' },
+      { flags: '--role <role>', description: 'role to bind to the user', choices: ['view', 'edit', 'admin', 'cluster-admin'] },
       { flags: '--namespace <name>', description: 'limit the role to this namespace; default: all namespaces' },
-      { flags: '--group <name>', description: 'give it the roles that you bind to this group', many: true },
-      { flags: '--server <url>', description: 'reach the API at this URL; default: the API endpoint, or each control plane' },
-      { flags: '--expires <time>', description: 'how long it is good for, in hours or days', default: '24h' },
+      { flags: '--group <name>', description: 'add the user to this group, granting the roles that you bind to it', many: true },
+      { flags: '--server <url>', description: 'API server URL; default: the API endpoint, or each control plane host' },
+      { flags: '--expires <time>', description: 'validity period, in hours or days', default: '24h' },
     ],
     examples: [
       'slipway kubeconfig --merge',
@@ -458,7 +473,7 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'users list',
-    summary: 'who has a kubeconfig, with which rights, and until when',
+    summary: 'list users who have a kubeconfig, with their permissions and expiration dates',
     cluster: true,
     documents: ['UserList'],
     examples: ['slipway users list', 'slipway users list -o json'],
@@ -467,7 +482,7 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'users revoke',
     arguments: '<name>',
-    summary: 'end the access of one user at once; other kubeconfigs keep working',
+    summary: 'revoke a user’s access immediately; other kubeconfigs keep working',
     cluster: true,
     examples: ['slipway users revoke bob'],
     load: async () => (await import('./users.ts')).revoke,
@@ -475,7 +490,7 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'explain',
     arguments: '[field]',
-    summary: 'what a field of the cluster file means, or the code of an error',
+    summary: 'describe a cluster file field or an error code',
     documents: ['Field', 'ErrorCode'],
     options: [{ flags: '--schema', description: 'print the JSON Schema of the cluster file, for editors', default: false }],
     examples: [
@@ -489,13 +504,13 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'logs',
     arguments: '[run]',
-    summary: 'the last runs of this machine, or what one of them did',
+    summary: 'list recent runs on this machine, or show the log of one run',
     documents: ['RunList', 'RunLog'],
     options: [
       { flags: '-v, --verbose', description: 'show every step', default: false },
       {
         flags: '--report <file>',
-        description: 'also write a page for people: what was done, and how long each phase took on each host (.html)',
+        description: 'also write an HTML report of what was done and how long each phase took on each host',
       },
     ],
     examples: ['slipway logs', 'slipway logs last', 'slipway logs last --report run.html'],
@@ -503,16 +518,16 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'doctor',
-    summary: 'collect what somebody who helps must know, in one file without secrets; changes nothing',
+    summary: 'collect diagnostics into one support archive, without secrets; changes nothing',
     cluster: true,
-    options: [{ flags: '--output <file>', description: 'the file; default: NAME-doctor.tar.gz' }],
+    options: [{ flags: '--output <file>', description: 'output file; default: NAME-doctor.tar.gz' }],
     examples: ['slipway doctor'],
     load: async () => (await import('./doctor.ts')).doctor,
   },
   {
     name: 'completion',
     arguments: '<shell>',
-    summary: 'what bash, zsh or fish must know to complete commands, hosts and fields',
+    summary: 'print a bash, zsh or fish completion script for commands, hosts and fields',
     examples: [
       'source <(slipway completion bash)',
       'slipway completion zsh >"${fpath[1]}/_slipway"',
@@ -522,21 +537,21 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'version',
-    summary: 'which Slipway this is, and what it installs',
+    summary: 'show the Slipway version and the component versions that it installs',
     documents: ['Version'],
     examples: ['slipway version', 'slipway version -o json'],
     load: async () => (await import('./version.ts')).version,
   },
   {
     name: 'artifacts list',
-    summary: 'what the cluster file needs: versions, sizes, digests, and whether it is in the cache',
+    summary: 'list the required artifacts with their versions, sizes, digests and cache status',
     cluster: true,
     documents: ['ArtifactList'],
     options: [
       ...arch,
       {
         flags: '-o, --output <format>',
-        description: 'form of the result; cyclonedx is a bill of materials (SBOM)',
+        description: 'output format; cyclonedx is a software bill of materials (SBOM)',
         choices: ['text', 'json', 'yaml', 'cyclonedx'],
         default: 'text',
       },
@@ -546,7 +561,7 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'artifacts fetch',
-    summary: 'bring all of it into the cache, checked against cluster.lock; asks no host',
+    summary: 'fetch all required artifacts into the cache and verify them against cluster.lock; connects to no host',
     cluster: true,
     documents: ['ArtifactList'],
     options: arch,
@@ -554,7 +569,7 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'artifacts lock',
-    summary: 'note in cluster.lock what the source gives, or gave to the cache; asks no host',
+    summary: 'record the artifacts from the source or the cache in cluster.lock; connects to no host',
     cluster: true,
     documents: ['ArtifactLock'],
     options: arch,
@@ -562,16 +577,16 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'bundle create',
-    summary: 'make one file with everything that the cluster file needs, for hosts without a way out',
+    summary: 'create one file with everything the cluster needs, for air-gapped hosts',
     options: [
-      { flags: '-f, --file <file>', description: 'the cluster file', default: 'cluster.yaml' },
-      { flags: '-o, --output <file>', description: 'the bundle; default: where the cluster file expects it, else NAME-VERSION.bundle' },
-      { flags: '--system <id>', description: 'a system of the hosts, such as debian-12; without it they are asked', many: true },
-      { flags: '--arch <name>', description: 'a processor of the hosts: amd64 or arm64; without it they are asked', many: true },
-      { flags: '--mirror <url>', description: 'package archive; default: the one that this machine uses' },
-      { flags: '--no-packages', description: 'leave packages of the distributions out' },
-      { flags: '--no-input', description: 'never ask anything: fail instead' },
-      { flags: '--no-color', description: 'no colours' },
+      { flags: '-f, --file <file>', description: 'cluster file', default: 'cluster.yaml' },
+      { flags: '-o, --output <file>', description: 'bundle file; default: the path in the cluster file, or NAME-VERSION.bundle' },
+      { flags: '--system <id>', description: 'host operating system, such as debian-12; default: detected from the hosts', many: true },
+      { flags: '--arch <name>', description: 'host architecture: amd64 or arm64; default: detected from the hosts', many: true },
+      { flags: '--mirror <url>', description: 'package mirror; default: the one that this machine uses' },
+      { flags: '--no-packages', description: 'do not include operating system packages' },
+      { flags: '--no-input', description: 'fail instead of prompting for input' },
+      { flags: '--no-color', description: 'disable colored output' },
     ],
     examples: ['slipway bundle create', 'slipway bundle create --system debian-12 --arch amd64 -o prod.bundle'],
     load: async () => (await import('./bundle.ts')).create,
@@ -579,28 +594,28 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'bundle verify',
     arguments: '<file>',
-    summary: 'read every byte of a bundle, and list what is in it',
+    summary: 'verify the integrity of a whole bundle and list its contents',
     documents: ['Bundle'],
     examples: ['slipway bundle verify prod.bundle'],
     load: async () => (await import('./bundle.ts')).verify,
   },
   {
     name: 'lab up',
-    summary: 'make real systemd hosts on this machine, with a cluster file for them',
+    summary: 'create a lab of systemd hosts on this machine, and a cluster file for them',
     options: [
       ...lab,
-      { flags: '--hosts <count>', description: 'how many hosts (default: 3)' },
-      { flags: '--control-planes <count>', description: 'how many of them are control planes (default: 1)' },
-      { flags: '--vm [count]', description: 'so many of the hosts, the last ones, are virtual machines; without a number all' },
-      { flags: '--from <label>', description: 'the hosts of a snapshot, as they were, with its cluster file and state directory' },
-      { flags: '--release <name>', description: 'Debian release, one for each host; the last counts for the rest', many: true },
-      { flags: '--package <name>', description: 'a Debian package that all hosts have from the start', many: true },
-      { flags: '--offline', description: 'hosts reach only each other, as in an air-gapped network' },
-      { flags: '--mirror-only', description: 'hosts reach only each other, the package mirror and the name servers' },
-      { flags: '--allow <cidr>', description: 'a private or link-local network that hosts may reach', many: true },
-      { flags: '--user <name>', description: 'who logs in (default: root)' },
-      { flags: '--sudo-password', description: 'sudo asks the user for the password in SLIPWAY_SUDO_PASSWORD', default: false },
-      { flags: '--directory <path>', description: 'where the cluster file and the keys go', default: '.' },
+      { flags: '--hosts <count>', description: 'number of hosts (default: 3)' },
+      { flags: '--control-planes <count>', description: 'number of control plane hosts (default: 1)' },
+      { flags: '--vm [count]', description: 'run the last count hosts as virtual machines, or all hosts if count is omitted' },
+      { flags: '--from <label>', description: 'restore the hosts, cluster file and state directory from a snapshot' },
+      { flags: '--release <name>', description: 'Debian release, one per host; the last one applies to the remaining hosts', many: true },
+      { flags: '--package <name>', description: 'Debian package to preinstall on all hosts', many: true },
+      { flags: '--offline', description: 'hosts can reach only each other, as in an air-gapped network' },
+      { flags: '--mirror-only', description: 'hosts can reach only each other, the package mirror and the DNS servers' },
+      { flags: '--allow <cidr>', description: 'allow hosts to reach this private or link-local network', many: true },
+      { flags: '--user <name>', description: 'SSH user (default: root)' },
+      { flags: '--sudo-password', description: 'make sudo require the password given in SLIPWAY_SUDO_PASSWORD', default: false },
+      { flags: '--directory <path>', description: 'directory for the cluster file and keys', default: '.' },
     ],
     examples: [
       'slipway lab up --hosts 3',
@@ -612,14 +627,14 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'lab down',
-    summary: 'remove a lab and everything that belongs to it',
+    summary: 'delete a lab and all its resources',
     options: lab,
     load: async () => (await import('./lab.ts')).down,
   },
   {
     name: 'lab power',
     arguments: '<on|off> <host>',
-    summary: 'cut the power of a lab host, or start it again and wait until it accepts logins',
+    summary: 'cut power to a lab host, or power it on and wait until it accepts logins',
     options: lab,
     examples: ['slipway lab power off w-1', 'slipway lab power on w-1'],
     load: async () => (await import('./lab.ts')).power,
@@ -627,36 +642,36 @@ export const commands: readonly CommandSpec[] = [
   {
     name: 'lab snapshot',
     arguments: '[name]',
-    summary: 'keep a lab as it is: shuts its hosts down, copies their disks, switches them on again',
-    options: [{ flags: '--as <label>', description: 'what the snapshot is called (default: as the lab)' }],
+    summary: 'snapshot a lab: shut down its hosts, copy their disks and start them again',
+    options: [{ flags: '--as <label>', description: 'snapshot name (default: the lab name)' }],
     examples: ['slipway lab snapshot --as installed', 'slipway lab up --from installed'],
     load: async () => (await import('./lab.ts')).snapshot,
   },
   {
     name: 'lab snapshots',
-    summary: 'the snapshots of this machine',
+    summary: 'list the lab snapshots on this machine',
     documents: ['SnapshotList'],
-    options: [{ flags: '--remove <label>', description: 'remove this one instead', many: true }],
+    options: [{ flags: '--remove <label>', description: 'delete this snapshot instead of listing', many: true }],
     examples: ['slipway lab snapshots', 'slipway lab snapshots --remove installed'],
     load: async () => (await import('./lab.ts')).snapshots,
   },
   {
     name: 'lab status',
-    summary: 'the labs of this machine and their hosts',
+    summary: 'list the labs on this machine and their hosts',
     documents: ['LabList'],
     load: async () => (await import('./lab.ts')).status,
   },
   {
     name: 'lab ssh',
     arguments: '[host]',
-    summary: 'log in to a host of a lab',
+    summary: 'log in to a lab host',
     options: lab,
     load: async () => (await import('./lab.ts')).ssh,
   },
   {
     name: 'lab exec',
     arguments: '<command...>',
-    summary: 'run a command on every host of a lab',
+    summary: 'run a command on every host in a lab',
     options: lab,
     examples: ['slipway lab exec -- systemctl is-active kubelet'],
     load: async () => (await import('./lab.ts')).exec,

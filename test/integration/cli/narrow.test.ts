@@ -25,9 +25,9 @@ async function shown(words: readonly string[], pattern = /exit code/): Promise<s
 
 test('help keeps its columns in a narrow terminal', async () => {
   expect(await shown(['apply', '--help'])).toContain(`
-  --limit <hosts>        plan and change only these hosts:
-                         names, separated by commas; with !
-                         before them, all but these
+  --limit <hosts>        limit to these hosts
+                         (comma-separated names); prefix
+                         with ! to exclude them instead
 `);
 });
 

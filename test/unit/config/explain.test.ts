@@ -13,18 +13,19 @@ describe('explaining a field', () => {
     expect(explainText(explainField('spec.network.flannel'))).toMatchInlineSnapshot(`
      "spec.network.flannel
 
-       The pod network.
+       Pod network settings.
 
      Fields:
        backend  (vxlan | host-gw | wireguard | udp, default vxlan)
-           vxlan works on any network; host-gw is fastest but needs all nodes in one
-           layer-2 network; wireguard encrypts; udp is slow, for old kernels on amd64
-           only.
+           vxlan works on any network; host-gw is fastest but requires all nodes on
+           one layer 2 network; wireguard encrypts traffic; udp is slow, for old
+           kernels on amd64 only.
        store  (kubernetes | etcd, default kubernetes)
-           Where flannel keeps its leases: the Kubernetes API, or etcd, where it gets
-           a user that may write its subnets only. Cannot be changed later.
+           Where flannel stores subnet leases: the Kubernetes API, or etcd, with a
+           user that can write only flannel's subnets. Cannot be changed later.
        mtu  (576..9216)
-           MTU of the pod network. Default: flannel derives it from the interface's.
+           MTU of the pod network. Default: derived by flannel from the interface
+           MTU.
      "
     `);
   });
