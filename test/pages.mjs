@@ -23,7 +23,7 @@ export function commandReference() {
     `## ${heading.replace(':', '')}`,
     ...commands.filter(({ name }) => names.includes(name.split(' ')[0])).flatMap((spec) => command(spec, shared)),
   ]);
-  return ['## Options that most commands have', options(shared), ...parts, ''].join('\n\n');
+  return ['## Common options', options(shared), ...parts, ''].join('\n\n');
 }
 
 function command(spec, shared) {
@@ -39,7 +39,7 @@ function command(spec, shared) {
 
 const options = (some) =>
   table(
-    ['option', 'means'],
+    ['Option', 'Description'],
     some.map(({ flags, description, default: fallback, choices }) => [
       `\`${flags}\``,
       `${description}${choices ? `: ${choices.join(', ')}` : ''}${typeof fallback === 'string' ? ` (default: ${fallback})` : ''}`,
@@ -47,11 +47,11 @@ const options = (some) =>
   );
 
 const peers = {
-  local: 'the host itself',
+  local: 'localhost',
   nodes: 'nodes',
-  'control-plane': 'control planes',
-  etcd: 'members of etcd',
-  anyone: 'whoever uses the cluster',
+  'control-plane': 'control plane nodes',
+  etcd: 'etcd members',
+  anyone: 'API clients',
 };
 
 const sample = `spec:
@@ -79,7 +79,7 @@ export function componentReference() {
   return [
     '## Ports',
     table(
-      ['port', 'component', 'for', 'who connects'],
+      ['Port', 'Component', 'Purpose', 'Used by'],
       seen.map(({ port, protocol, component, purpose, from, pods }) => [
         `${port}/${protocol}`,
         component,
@@ -94,24 +94,24 @@ export function componentReference() {
 
 function described({ name, summary, rollout, ownedPaths, sharedPaths = [] }, [controlPlane, worker]) {
   const { artefacts = [], packages = [], user, unit, health, manifests } = controlPlane ?? worker;
-  const place = controlPlane && worker ? 'every node' : 'control planes';
+  const place = controlPlane && worker ? 'every node' : 'control plane nodes';
   const rows = [
-    ['where', manifests ? 'in the cluster itself; a control plane applies it' : place],
-    ['unit', unit && `\`${unit.path}\``],
-    ['user', user && `\`${user.name}\``],
-    ['binaries', code(artefacts)],
-    ['packages', code(packages.map((each) => each.name))],
-    ['its own', code(ownedPaths)],
-    ['also in', code(sharedPaths)],
-    ['makes by itself', code(unit?.creates ?? [])],
-    ['says whether it is well', health && `\`${health.scheme}://127.0.0.1:${health.port}${health.path}\``],
-    ['a change reaches', { 'one-by-one': 'one host after the other', batches: 'nodes in batches' }[rollout]],
+    ['Location', manifests ? 'in the cluster, applied from a control plane node' : place],
+    ['Unit', unit && `\`${unit.path}\``],
+    ['User', user && `\`${user.name}\``],
+    ['Binaries', code(artefacts)],
+    ['Packages', code(packages.map((each) => each.name))],
+    ['Managed paths', code(ownedPaths)],
+    ['Shared paths', code(sharedPaths)],
+    ['Created at runtime', code(unit?.creates ?? [])],
+    ['Health endpoint', health && `\`${health.scheme}://127.0.0.1:${health.port}${health.path}\``],
+    ['Rolling update', { 'one-by-one': 'one host at a time', batches: 'in batches' }[rollout]],
   ];
   return [
     `## ${name}`,
     summary,
     table(
-      ['', ''],
+      ['Property', 'Value'],
       rows.filter(([, cell]) => cell),
     ),
   ];

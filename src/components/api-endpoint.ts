@@ -84,7 +84,7 @@ export const apiEndpointPackages: readonly PackageUse[] = [{ name: 'haproxy', pr
 /** Nodes reach the API through their own loopback, so that no control plane is special. */
 export const apiEndpoint: Component = {
   name: 'api-endpoint',
-  summary: 'HAProxy on the loopback of every node, in front of all control planes.',
+  summary: 'HAProxy on each node’s loopback interface, which load-balances across all API servers.',
   runsOn: (host, cluster) => isNode(host) && cluster.api.endpoint === 'node-local',
   rollout: 'batches',
   ownedPaths: [UNIT_FILE],
@@ -125,6 +125,6 @@ export const apiEndpoint: Component = {
         oomScore: oomScore(facts, 'server'),
       },
     },
-    ports: [{ port: API_ENDPOINT_PORT, protocol: 'tcp', from: 'local', purpose: 'the node’s way to the Kubernetes API' }],
+    ports: [{ port: API_ENDPOINT_PORT, protocol: 'tcp', from: 'local', purpose: 'node-local Kubernetes API endpoint' }],
   }),
 };

@@ -34,7 +34,7 @@ export const LOOK = sh`systemctl start ${SERVICE}`;
 
 export const certificates: Component = {
   name: 'certificates',
-  summary: 'A timer that warns long before certificates of a control plane or a member of etcd end.',
+  summary: 'A timer that warns before control plane or etcd certificates expire.',
   runsOn: isServer,
   ownedPaths: [
     DIRECTORY,

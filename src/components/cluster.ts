@@ -8,7 +8,7 @@ export const SYSTEM_NAMESPACES: readonly string[] = ['default', 'kube-node-lease
 
 export const cluster: Component = {
   name: 'cluster',
-  summary: 'What the others need in the cluster: their permissions, and its id.',
+  summary: 'RBAC permissions for the other components, and the cluster ID.',
   runsOn: isControlPlane,
   ownedPaths: [],
   declare: () => ({

@@ -6,7 +6,7 @@ const COMMAND = '/usr/local/bin/crictl';
 
 export const crictl: Component = {
   name: 'crictl',
-  summary: 'Shows root the pods and containers of a node on the node itself, also when the API is away.',
+  summary: 'A CLI that lets root inspect a node’s pods and containers, even when the API is unavailable.',
   runsOn: isNode,
   ownedPaths: [COMMAND],
   declare: ({ facts }) => ({

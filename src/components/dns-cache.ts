@@ -27,12 +27,12 @@ const port = (protocol: PortSpec['protocol']): PortSpec => ({
   address: DNS_CACHE,
   from: 'local',
   pods: true,
-  purpose: 'DNS for the pods of the node',
+  purpose: 'node-local DNS cache',
 });
 
 export const dnsCache: Component = {
   name: 'dns-cache',
-  summary: 'Keeps on every node what CoreDNS has answered to its pods.',
+  summary: 'A node-local cache of CoreDNS responses.',
   runsOn: (host, cluster) => isNode(host) && hasDnsCache(cluster),
   ownedPaths: [STATIC_PODS],
   openPaths: [STATIC_PODS],

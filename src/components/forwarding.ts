@@ -30,7 +30,7 @@ export const forwardingPackages: readonly PackageUse[] = [{ name: 'iptables', pr
 /** Hosts that drop by default (docker, firewalls) are normal; only the cluster's own traffic is let through. Nothing is ever stopped or flushed. */
 export const forwarding: Component = {
   name: 'forwarding',
-  summary: 'Lets pod traffic and the ports of the cluster pass the host’s firewall, and goes on doing so whatever firewalls flush.',
+  summary: 'Allows pod traffic and cluster ports through the host firewall, and restores the rules after a flush.',
   runsOn: () => true,
   rollout: 'batches',
   ownedPaths: [

@@ -18,7 +18,7 @@ const signingDuration = ({ pki: { certificateDays = SIGNING_DAYS } }: Cluster): 
 
 export const kubeControllerManager: Component = {
   name: 'kube-controller-manager',
-  summary: 'The control loops; signs the kubelets’ renewed client certificates.',
+  summary: 'Runs the Kubernetes controllers and signs renewed kubelet client certificates.',
   runsOn: isControlPlane,
   rollout: 'one-by-one',
   ownedPaths: [`${UNITS}/kube-controller-manager.service`],

@@ -41,7 +41,7 @@ export const PROXY_UNIT = 'kube-proxy.service';
 
 export const kubeProxy: Component = {
   name: 'kube-proxy',
-  summary: 'Makes Service addresses work on every node.',
+  summary: 'Routes Service traffic on every node.',
   runsOn: isNode,
   rollout: 'batches',
   ownedPaths: [PROXY_UNIT_FILE],

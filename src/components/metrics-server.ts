@@ -21,7 +21,7 @@ const certificate: CertificateSpec = {
 
 export const metricsServer: Component = {
   name: 'metrics-server',
-  summary: 'What nodes and pods use, for kubectl top and autoscaling.',
+  summary: 'Node and pod resource metrics for kubectl top and autoscaling.',
   runsOn: (host, cluster) => cluster.addons.metricsServer && host.name === controlPlanes(cluster)[0]?.name,
   images: ['image-metrics-server'],
   removable: true,

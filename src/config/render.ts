@@ -21,8 +21,8 @@ export function renderClusterFile(answers: ClusterFileAnswers): string {
   const lines = [
     SCHEMA_COMMENT,
     '#',
-    '# A cluster of Slipway. Keep this file in version control; it holds no secrets.',
-    '# slipway explain spec.network tells about each field.',
+    '# Slipway cluster file. Keep it in version control; it contains no secrets.',
+    '# For help with a field, run: slipway explain spec.network',
     `apiVersion: ${API_VERSION}`,
     `kind: ${KIND}`,
     `metadata: { name: ${scalar(name ?? 'kubernetes')} }`,
@@ -31,23 +31,23 @@ export function renderClusterFile(answers: ClusterFileAnswers): string {
     // Always written: the version of a cluster must not change with the default of the program.
     ...section('kubernetes', { version: spec.kubernetes?.version ?? DEFAULT_KUBERNETES_VERSION }, []),
     '',
-    '  # How to reach the hosts. Each host can override these.',
+    '  # SSH connection settings. Each host can override them.',
     ...section('ssh', spec.ssh, ['ssh: { user: admin, identityFile: ~/.ssh/id_ed25519, become: sudo, hostKeys: strict }']),
     '',
-    ...(remarks.length === 0 ? ['control-plane hosts also run etcd; add worker to let them take ordinary pods too.'] : remarks).map(
+    ...(remarks.length === 0 ? ['control-plane hosts also run etcd; add the worker role to run workloads on them.'] : remarks).map(
       (remark) => `  # ${remark}`,
     ),
     '  hosts:',
     ...hosts.map((host) => `    - ${flowText(host)}`),
     '',
-    "  # Networks inside of the cluster: they must not overlap each other, nor the hosts' own. They cannot be changed later.",
+    '  # The pod and Service CIDRs must not overlap each other or the host networks. They cannot be changed later.',
     ...section('network', spec.network, [
       'network:',
       '  podCidr: 10.244.0.0/16',
       '  serviceCidr: 10.96.0.0/16',
       '  flannel: { backend: vxlan }      # vxlan | host-gw | wireguard | udp',
       '  proxy: { mode: iptables }        # iptables | nftables | ipvs',
-      '  forwarding: scoped               # scoped: only pod traffic | accept: the whole host forwards',
+      '  forwarding: scoped               # scoped: only pod traffic | accept: all traffic',
     ]),
     '',
     ...section('runtime', spec.runtime, ['runtime: { kind: containerd, registryMirrors: [] }']),
@@ -56,7 +56,7 @@ export function renderClusterFile(answers: ClusterFileAnswers): string {
       'artifacts: { source: auto }       # auto | release | { mirror: URL } | { bundle: FILE } | go',
     ]),
     ...section('addons', spec.addons, ['addons: { coredns: true, metricsServer: false, manifests: [] }']),
-    ...section('backup', spec.backup, ['backup: { to: [/mnt/backup], recipients: [age1...] }   # daily, encrypted, off the hosts']),
+    ...section('backup', spec.backup, ['backup: { to: [/mnt/backup], recipients: [age1...] }   # daily encrypted off-host backups']),
     ...section('components', spec.components, ['components: { kubelet: { args: { v: 2 } } }']),
   ];
   return `${lines.join('\n')}\n`;

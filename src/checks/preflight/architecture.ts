@@ -2,7 +2,7 @@ import { finding, perHost, type PreflightCheck } from './preflight.ts';
 
 export const architecture: PreflightCheck = {
   id: 'architecture',
-  title: 'The processor is amd64 or arm64',
+  title: 'The CPU architecture is amd64 or arm64',
   run: (context) =>
     perHost(context, ({ name }, { arch }) =>
       arch === 'amd64' || arch === 'arm64'

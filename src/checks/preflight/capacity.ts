@@ -4,7 +4,7 @@ import { finding, type PreflightCheck } from './preflight.ts';
 
 export const capacity: PreflightCheck = {
   id: 'capacity',
-  title: 'The pod network has room for every node',
+  title: 'The pod CIDR is large enough for all nodes',
   run({ cluster }) {
     const { network } = cluster;
     const hosts = cluster.hosts.filter(isNode);

@@ -8,7 +8,7 @@ const hint =
 
 export const clock: PreflightCheck = {
   id: 'clock',
-  title: 'The clocks agree',
+  title: 'Clocks are synchronized',
   run: wrongClocks,
 };
 

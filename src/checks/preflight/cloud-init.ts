@@ -10,7 +10,7 @@ export const isUnfinished = (facts: Facts | undefined): boolean => facts?.boot?.
 /** It sets names and disks, installs packages, and may reboot at its end. Verbs that install have waited for it before they ask this. */
 export const cloudInit: PreflightCheck = {
   id: 'cloud-init',
-  title: 'Hosts are finished',
+  title: 'cloud-init has finished',
   run: (context) =>
     perHost(context, ({ name }, facts) => [
       isUnfinished(facts)

@@ -18,7 +18,7 @@ const needed: readonly { anyOf: readonly string[]; tool?: Tool; package?: string
 
 export const commands: PreflightCheck = {
   id: 'commands',
-  title: 'The commands that we use are there',
+  title: 'Required commands are installed',
   run: (context) =>
     perHost(context, ({ name }, facts) => {
       const missing = needed.filter(

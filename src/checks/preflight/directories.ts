@@ -11,7 +11,7 @@ import { finding, isOurs, perHost, type PreflightCheck } from './preflight.ts';
  */
 export const directories: PreflightCheck = {
   id: 'directories',
-  title: 'Directories are where daemons look for them',
+  title: 'Directories are not symlinks, and their disks are mounted',
   run: (context) =>
     perHost(context, (host, facts) => [
       ...[...new Map(movedDirectories(host, facts).map(({ link, to }) => [link, to]))].map(([link, to]) =>

@@ -35,7 +35,7 @@ export function diskFor(facts: Facts, path: string): Disk | undefined {
 
 export const diskSpace: PreflightCheck = {
   id: 'disk-space',
-  title: 'The file systems have room and can be written',
+  title: 'File systems are writable and have enough free space',
   run: (context) =>
     perHost(context, (host, facts) => {
       const disk = (path: string): Disk | undefined => diskFor(facts, path);

@@ -3,7 +3,7 @@ import { finding, perNode, several, type PreflightCheck } from './preflight.ts';
 
 export const dnsCache: PreflightCheck = {
   id: 'dns-cache',
-  title: 'No pod asks a DNS cache that is to be taken away',
+  title: 'No pod uses a DNS cache that will be removed',
   run: (context) =>
     perNode(context, ({ name }) => {
       const pods = hasDnsCache(context.cluster) ? [] : context.dnsCachePods(name);

@@ -13,7 +13,7 @@ export const PROGRAM_DIRECTORIES = [
 
 export const fapolicyd: PreflightCheck = {
   id: 'fapolicyd',
-  title: 'Programs that no package brought may run',
+  title: 'fapolicyd allows the cluster binaries to run',
   run: (context) =>
     perHost(context, ({ name }, facts) => [
       facts.fapolicyd

@@ -13,7 +13,7 @@ const RELOAD =
 /** Says what we will deal with, so that nobody is surprised by the plan, and refuses what we cannot. */
 export const firewall: PreflightCheck = {
   id: 'firewall',
-  title: 'Firewalls on the hosts',
+  title: 'Host firewalls are compatible',
   run: (context) =>
     perHost(context, (host, facts) => {
       const { firewall: found, iptables } = facts;

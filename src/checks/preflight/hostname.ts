@@ -5,7 +5,7 @@ import { finding, perHost, type PreflightCheck } from './preflight.ts';
 /** Whoever reads a node's name finds the host by it, so name and hostname must agree; of a host that was installed already only a warning, as it keeps its name. */
 export const hostname: PreflightCheck = {
   id: 'hostname',
-  title: 'The hostname is the name in the cluster file, and valid',
+  title: 'Hostnames are valid and match the cluster file',
   run: (context) =>
     perHost(context, ({ name, named }, facts) => {
       const actual = facts.hostname.toLowerCase();

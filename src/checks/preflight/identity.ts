@@ -8,7 +8,7 @@ const placeholders = /^(0{8}-(0{4}-){3}0{12}|f{8}-(f{4}-){3}f{12}|03000200-0400-
 /** Virtual machines that were cloned without being made anew share what must be unique: DHCP leases, VXLAN addresses and nodes then replace each other. */
 export const identity: PreflightCheck = {
   id: 'identity',
-  title: 'Every host is a machine of its own',
+  title: 'Every host is a distinct machine',
   run(context) {
     const same = groups(context, ({ machineId, bootId, hostname }) => `${machineId} ${bootId} ${hostname}`).map((names) =>
       finding('error', names, {

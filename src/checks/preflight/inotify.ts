@@ -3,7 +3,7 @@ import { finding, perNode, type PreflightCheck } from './preflight.ts';
 /** A limit of the machine and each user: the kubelet, containerd, systemd and every pod that watches files as root take from one budget. */
 export const inotify: PreflightCheck = {
   id: 'inotify',
-  title: 'There are inotify instances enough',
+  title: 'The inotify instance limit is high enough',
   run: (context) =>
     perNode(context, ({ name }, { container, kernelFeatures: { inotifyInstances } }) => {
       // A container shares the budget of its machine with its siblings, and cannot raise it.

@@ -116,7 +116,7 @@ const controllers = ['cpu', 'cpuset', 'memory', 'pids'];
 
 export const kernel: PreflightCheck = {
   id: 'kernel',
-  title: 'The kernel can do what the cluster asks of it',
+  title: 'The kernel has the required features',
   run: (context) =>
     perNode(context, ({ name }, facts) => {
       const { cgroup, cgroupControllers } = facts.kernelFeatures;

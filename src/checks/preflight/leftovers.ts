@@ -31,7 +31,7 @@ const unclear: Readonly<Record<string, { what: string; hint: string }>> = {
 
 export const leftovers: PreflightCheck = {
   id: 'leftovers',
-  title: 'No other installation is in the way',
+  title: 'No conflicting installation exists',
   run: (context) =>
     perHost(context, ({ name }, facts) => {
       const paths = (of: string): string[] =>

@@ -7,7 +7,7 @@ const needed = { controlPlane: 1536 * MiB, worker: 700 * MiB };
 
 export const memory: PreflightCheck = {
   id: 'memory',
-  title: 'There is memory enough',
+  title: 'Hosts have enough memory',
   run: (context) =>
     perHost(context, ({ name, roles }, { memory: { total } }) => {
       const controlPlane = roles.includes('control-plane') || roles.includes('etcd');

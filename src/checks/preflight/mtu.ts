@@ -16,7 +16,7 @@ const smallest = 1280;
 
 export const mtu: PreflightCheck = {
   id: 'mtu',
-  title: 'The MTU is the same everywhere',
+  title: 'All hosts have the same MTU',
   run({ cluster, hosts, network }) {
     const seen = cluster.hosts.filter(isNode).flatMap((host) => {
       const facts = hosts[host.name];

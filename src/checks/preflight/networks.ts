@@ -7,7 +7,7 @@ import { finding, isOurs, perHost, type PreflightCheck, type PreflightFinding } 
 /** Pods and Services take their networks from everything else: what has an address there is out of their reach, or takes their packets. */
 export const networks: PreflightCheck = {
   id: 'networks',
-  title: 'The pod and Service networks are free',
+  title: 'The pod and Service CIDRs are not already in use',
   run(context) {
     const { podCidr, serviceCidr } = context.cluster.network;
     const nodes = new Set(context.cluster.hosts.flatMap(({ privateAddress }) => privateAddress ?? []));

@@ -7,7 +7,7 @@ import { finding, isOurs, list, perHost, type PreflightCheck, type PreflightCont
 /** The private address drives the node's address, etcd's and the API's URLs, and flannel alike: it must be the host's own, and lead to the others. */
 export const nodeNetwork: PreflightCheck = {
   id: 'node-network',
-  title: 'Every private address exists, and leads to the others',
+  title: 'Private addresses exist and have routes to each other',
   run: (context) =>
     perHost(context, (host, facts) => {
       const wrong = own(host, facts);

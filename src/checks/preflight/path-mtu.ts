@@ -5,7 +5,7 @@ import { finding, list, several, type PreflightCheck } from './preflight.ts';
 /** What was tried with packets that must not be cut up: a smaller line between two hosts lets small packets pass, and large ones vanish. */
 export const pathMtu: PreflightCheck = {
   id: 'path-mtu',
-  title: 'Packets as large as pods will send them pass between the hosts',
+  title: 'The path MTU between hosts is large enough for pod traffic',
   run({ network, cluster, hosts }) {
     if (network === undefined) return [];
     const short = network.sizes.filter(({ needed, passed }) => passed < needed);

@@ -3,7 +3,7 @@ import { finding, isOurs, perHost, type PreflightCheck } from './preflight.ts';
 
 export const ports: PreflightCheck = {
   id: 'ports',
-  title: 'The ports that we need are free',
+  title: 'Required ports are free',
   run: (context) =>
     perHost(context, (host, facts) => {
       const ours = isOurs(facts);

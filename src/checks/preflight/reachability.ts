@@ -8,7 +8,7 @@ import { finding, isOurs, list, several, type PreflightCheck } from './preflight
 /** What was tried with real listeners, between exactly the hosts and for exactly the ports that the components declare. */
 export const reachability: PreflightCheck = {
   id: 'reachability',
-  title: 'The hosts reach each other on the ports that the components need',
+  title: 'Hosts can reach each other on the required ports',
   run({ cluster, network, hosts, isTold }) {
     if (network === undefined) return [];
     const addresses = new Map(cluster.hosts.map(({ name, privateAddress }) => [name, privateAddress!]));

@@ -7,7 +7,7 @@ const OF_PODS = 3;
 
 export const resolver: PreflightCheck = {
   id: 'resolver',
-  title: 'There is a name server that pods can reach',
+  title: 'A name server is reachable from pods',
   run: (context) =>
     perNode(context, ({ name }, { resolvConf: { path, nameservers, missing } }) => {
       if (missing)

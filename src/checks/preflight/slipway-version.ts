@@ -5,7 +5,7 @@ import { finding, perHost, type PreflightCheck } from './preflight.ts';
 /** To an older Slipway, the units and settings of a newer one are pending changes: it would bring the former ones back, and restart their daemons. */
 export const slipwayVersion: PreflightCheck = {
   id: 'slipway-version',
-  title: 'No newer Slipway has changed the hosts',
+  title: 'No host was changed by a newer Slipway version',
   run: (context) =>
     perHost(context, (host, { changedBy }) => {
       const version = semver.valid(changedBy);

@@ -3,7 +3,7 @@ import { finding, isOurs, perHost, type PreflightCheck } from './preflight.ts';
 /** @see https://www.sudo.ws/docs/man/sudoers.man/#I/O_LOGGING */
 export const sudo: PreflightCheck = {
   id: 'sudo',
-  title: 'sudo keeps no record of secrets',
+  title: 'sudo does not log secrets',
   run: (context) =>
     perHost(context, ({ name }, facts) => [
       facts.sudoRecords

@@ -16,7 +16,7 @@ const LAST = '/etc/sysctl.conf';
 /** Of all files the last one counts, by name and wherever it lies: sysctl.d(5). */
 export const sysctls: PreflightCheck = {
   id: 'sysctls',
-  title: 'Kernel parameters stay as nodes need them after a reboot',
+  title: 'Required kernel parameters persist after a reboot',
   run: (context) =>
     perNode(context, ({ name }, { boot }) =>
       lastOfEachFile(boot?.sysctls ?? []).flatMap(({ place, key, value }) => {

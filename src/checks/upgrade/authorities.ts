@@ -8,7 +8,7 @@ const YEAR = 365 * DAY;
 /** No certificate outlives its CA, and an upgrade does not rotate CAs. */
 export const authorities: UpgradeCheck = {
   id: 'authorities',
-  title: 'No certificate authority ends within a year',
+  title: 'No CA expires within a year',
   run: ({ inventory, now }) =>
     Object.entries(inventory.authorities).flatMap(([name, { notAfter }]) =>
       notAfter - now > YEAR

@@ -9,7 +9,7 @@ export const UNLESS_LIFTED = 'unless an operator lifts the budget when its node 
 /** A budget that wants all pods that there are lets none go, whoever waits how long; one whose pods are not all healthy may still come to it. */
 export const budgets: UpgradeCheck = {
   id: 'budgets',
-  title: 'Disruption budgets let pods leave their nodes',
+  title: 'PodDisruptionBudgets allow eviction',
   probe: `${HELD_PODS}s_held`,
   ofDrains: true,
   run({ drained, told }) {

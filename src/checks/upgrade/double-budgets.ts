@@ -6,7 +6,7 @@ import { finding, type UpgradeCheck } from './rehearsal.ts';
 /** The API server evicts no pod that two budgets select, whatever they allow. */
 export const doubleBudgets: UpgradeCheck = {
   id: 'double-budgets',
-  title: 'No pod that has to move is under more than one disruption budget',
+  title: 'No pod to be evicted has more than one PodDisruptionBudget',
   probe: GUARDED_PODS,
   ofDrains: true,
   run({ drained, told }) {

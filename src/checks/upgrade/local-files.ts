@@ -5,7 +5,7 @@ import { finding, type UpgradeCheck } from './rehearsal.ts';
 /** What pods have on the disk of their node does not move with them. */
 export const localFiles: UpgradeCheck = {
   id: 'local-files',
-  title: 'Pods that have to move leave no files behind',
+  title: 'Pods to be evicted have no local data',
   probe: MOVING_PODS,
   ofDrains: true,
   run({ told }) {

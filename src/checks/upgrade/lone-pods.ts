@@ -5,7 +5,7 @@ import { finding, type UpgradeCheck } from './rehearsal.ts';
 /** `kubectl drain` deletes no pod that nobody would start again. */
 export const lonePods: UpgradeCheck = {
   id: 'lone-pods',
-  title: 'Every pod that has to move has a controller',
+  title: 'Every pod to be evicted has a controller',
   probe: MOVING_PODS,
   ofDrains: true,
   run: ({ told }) =>

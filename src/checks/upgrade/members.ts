@@ -4,7 +4,7 @@ import { finding, type UpgradeCheck } from './rehearsal.ts';
 /** Each member is away for a moment in its turn: another one that is away already may be one too many. */
 export const members: UpgradeCheck = {
   id: 'members',
-  title: 'Every member of etcd is healthy',
+  title: 'Every etcd member is healthy',
   probe: MEMBER_HEALTH,
   run({ told, ...observed }) {
     const known = knownMembers(observed);

@@ -6,7 +6,7 @@ import { finding, type UpgradeCheck } from './rehearsal.ts';
 /** Whoever begins with a node that is away finds out late whether the new version was to blame. An upgrade that was stopped, and a way back, may be the cure. */
 export const nodes: UpgradeCheck = {
   id: 'nodes',
-  title: 'Every node is ready before anything changes',
+  title: 'Every node is Ready before the upgrade',
   run({ to, planned, ...observed }) {
     if (!versionsRunning(observed).every((version) => semver.lt(version, to))) return [];
     return planned.flatMap(({ name }) => {

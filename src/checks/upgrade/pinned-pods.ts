@@ -12,7 +12,7 @@ import { finding, type UpgradeCheck } from './rehearsal.ts';
  */
 export const pinnedPods: UpgradeCheck = {
   id: 'pinned-pods',
-  title: 'Pods under a disruption budget have another node to go to',
+  title: 'Pods with a PodDisruptionBudget can be rescheduled on another node',
   probe: GUARDED_PODS,
   ofDrains: true,
   run({ drained, batches, told, ...observed }) {

@@ -19,7 +19,7 @@ function field(text, name) { return match(text, "\\"" name "\\":\\"[^\\"]*\\"") 
 
 export const removedApis: UpgradeCheck = {
   id: 'removed-apis',
-  title: 'Nobody uses APIs that the new version has no more',
+  title: 'No client uses APIs that the new version removes',
   probe: PROBE,
   everywhere: true,
   run({ to, told }) {

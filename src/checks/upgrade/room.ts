@@ -10,7 +10,7 @@ const NEEDED = { controlPlane: 1000 * MiB, worker: 400 * MiB };
 
 export const room: UpgradeCheck = {
   id: 'room',
-  title: 'Hosts have room for both versions',
+  title: 'Hosts have enough disk space for both versions',
   run: ({ awaiting, facts }) =>
     awaiting.flatMap((host) => {
       const disk = diskFor(facts[host.name]!, '/opt');

@@ -17,7 +17,7 @@ const DROPPED = [
 /** An object that no API server can read keeps its namespace from being deleted, and whoever lists its kind from an answer. */
 export const storedVersions: UpgradeCheck = {
   id: 'stored-versions',
-  title: 'The new version can read every object that is stored',
+  title: 'The new version can read all stored objects',
   // An object begins with its kind and the version of its API.
   probe: DROPPED.flatMap(({ api, resources }) =>
     resources.map((resource) => {

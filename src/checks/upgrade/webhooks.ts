@@ -12,7 +12,7 @@ done`;
 /** Without an answer of theirs nothing is made that they have a say in: no pod comes up elsewhere, when it is about pods. */
 export const webhooks: UpgradeCheck = {
   id: 'webhooks',
-  title: 'Webhooks that must answer can',
+  title: 'Required admission webhooks are available',
   probe: PROBE,
   run: ({ drained, told }) =>
     told.flatMap((line) => {

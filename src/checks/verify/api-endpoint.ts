@@ -11,7 +11,7 @@ import { failing, list, verdict, type CheckContext, type VerifyCheck, type Verif
  */
 export const apiEndpoint: VerifyCheck = {
   id: 'api-endpoint',
-  title: 'Every node reaches the API',
+  title: 'Every node can reach the API',
   covers: isNode,
   probe(host, { cluster, patience }) {
     if (!isNode(host)) return undefined;

@@ -23,7 +23,7 @@ const REMOTE = /^(nfs|cifs|smb|ceph|fuse|afs|gpfs|lustre|v9fs)/;
 
 export const backup: VerifyCheck = {
   id: 'backup',
-  title: 'Scheduled backups are made and kept',
+  title: 'Scheduled backups are up to date',
   covers: isEtcdMember,
   applies: ({ cluster }) => cluster.backup !== undefined,
   probe: (host, context) =>

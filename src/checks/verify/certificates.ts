@@ -35,7 +35,7 @@ interface Ending {
 /** Of hosts it is their files that count: a renewal that was interrupted looks done in the state directory. */
 export const certificates: VerifyCheck = {
   id: 'certificates',
-  title: `No certificate ends within ${SOON} days`,
+  title: `No certificate expires within ${SOON} days`,
   covers: () => true,
   probe: (host, context) => certificatesProbe(wantedOn(context, host)),
   run(context) {

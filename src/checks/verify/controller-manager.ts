@@ -1,3 +1,3 @@
 import { leadingCheck } from './leader.ts';
 
-export const controllerManager = leadingCheck('kube-controller-manager', 'The controller managers are well, and one of them leads');
+export const controllerManager = leadingCheck('kube-controller-manager', 'Controller managers are healthy and have a leader');

@@ -8,7 +8,7 @@ const LOOKUP = /^lookup /;
 
 export const dns: VerifyCheck = {
   id: 'dns',
-  title: 'Pods reach a Service by its name',
+  title: 'Pods can reach a Service by its DNS name',
   covers: isNode,
   trial: true,
   applies: ({ cluster }) => cluster.addons.coredns !== false,

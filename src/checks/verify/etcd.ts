@@ -36,7 +36,7 @@ type Statuses = z.output<typeof statusesSchema>;
 
 export const etcd: VerifyCheck = {
   id: 'etcd',
-  title: 'Every etcd member is well, and the members are the etcd hosts',
+  title: 'etcd members are healthy and match the etcd hosts',
   covers: isEtcdMember,
   probe(host, context) {
     const own = healthProbe(context, { host, component: 'etcd' });

@@ -20,7 +20,7 @@ const hasOneRoute = ({ network }: CheckContext['cluster']): boolean => ['udp', '
 
 export const flannel: VerifyCheck = {
   id: 'flannel',
-  title: 'Every node has a pod subnet and the way to all others',
+  title: 'Every node has a pod subnet and routes to the others',
   covers: isNode,
   probe(host, context) {
     if (!isNode(host)) return undefined;

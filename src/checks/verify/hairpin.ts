@@ -4,7 +4,7 @@ import { failing, notTried, verdict, type VerifyCheck } from './verify.ts';
 
 export const hairpin: VerifyCheck = {
   id: 'hairpin',
-  title: 'A pod reaches itself through its Service',
+  title: 'A pod can reach itself through its Service',
   covers: isNode,
   trial: true,
   run({ trial }) {

@@ -15,7 +15,7 @@ export function freePort({ cluster, facts }: VerifyContext): number {
 
 export const hostPort: VerifyCheck = {
   id: 'host-port',
-  title: "A node's port leads to the pod that asked for it",
+  title: 'A hostPort forwards traffic to its pod',
   covers: isNode,
   deep: true,
   trial: true,

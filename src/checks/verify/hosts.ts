@@ -4,7 +4,7 @@ import { failing, verdict, warning, type VerifyCheck } from './verify.ts';
 
 export const hosts: VerifyCheck = {
   id: 'hosts',
-  title: 'Every host answers',
+  title: 'Every host is reachable',
   run({ cluster, facts, statesAreCurrent, unread, unreachable }) {
     const silent = [
       ...unread.map(({ host: { name }, ...rest }) => ({ name, ...rest })),

@@ -10,7 +10,7 @@ const MODE = `echo @mode; s_get 127.0.0.1 ${PROXY_METRICS_PORT} /proxyMode || :`
 
 export const kubeProxy: VerifyCheck = {
   id: 'kube-proxy',
-  title: 'Every kube-proxy is well and up to date',
+  title: 'Every kube-proxy is healthy and up to date',
   covers: isNode,
   probe(host, context) {
     const health = healthProbe(context, { host, component: 'kube-proxy' });

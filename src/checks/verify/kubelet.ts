@@ -23,7 +23,7 @@ ${scriptOf('checks/forgotten-pods', { TASKS: ALL_TASKS })}`;
 
 export const kubelet: VerifyCheck = {
   id: 'kubelet',
-  title: 'Every kubelet is well',
+  title: 'Every kubelet is healthy',
   covers: isNode,
   probe(host, context) {
     const health = healthProbe(context, { host, component: 'kubelet' });

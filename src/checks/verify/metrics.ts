@@ -15,7 +15,7 @@ const namesAll = (nodes: readonly Host[]): Shell =>
 
 export const metrics: VerifyCheck = {
   id: 'metrics',
-  title: 'metrics-server knows every node',
+  title: 'metrics-server has metrics for every node',
   applies: ({ cluster }) => cluster.addons.metricsServer,
   // It is ready when it has asked every kubelet twice; the API server finds that out a moment later.
   probe: (host, { cluster, patience }) =>

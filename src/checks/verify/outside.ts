@@ -10,7 +10,7 @@ export function targetOf({ facts }: VerifyContext, host: Host): string | undefin
 
 export const outside: VerifyCheck = {
   id: 'outside',
-  title: 'Pods reach what is outside of the cluster',
+  title: 'Pods can reach addresses outside the cluster',
   covers: isNode,
   deep: true,
   trial: true,

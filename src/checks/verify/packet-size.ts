@@ -6,7 +6,7 @@ import { failing, list, notTried, verdict, type VerifyFinding, type VerifyCheck 
 /** A network between the hosts that carries less than it says lets small packets pass, and every real transfer hang. */
 export const packetSize: VerifyCheck = {
   id: 'packet-size',
-  title: 'Packets of full size pass between pods',
+  title: 'Full-size packets pass between pods',
   covers: isNode,
   trial: true,
   run({ trial, cluster }) {

@@ -19,7 +19,7 @@ const LOSSES = {
 /** The pods of the trial are new: they get a bridge and addresses, whatever has become of those of the others. */
 export const podLinks: VerifyCheck = {
   id: 'pod-links',
-  title: 'Pods that run are still connected to their nodes',
+  title: 'Running pods are still connected to their nodes',
   covers: isNode,
   probe: (host) => (isNode(host) ? LOOSE_PODS_PROBE.script : undefined),
   run(context) {

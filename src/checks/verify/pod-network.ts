@@ -4,7 +4,7 @@ import { failing, list, notTried, verdict, type CheckResult, type VerifyFinding,
 
 export const podNetwork: VerifyCheck = {
   id: 'pod-network',
-  title: 'Every pod reaches every other pod, on whatever node',
+  title: 'Pods can reach each other across all nodes',
   covers: isNode,
   trial: true,
   run: ({ trial }) => judge(trial),

@@ -23,7 +23,7 @@ const REFUSED = /violates PodSecurity/;
 /** CSI drivers, network plugins and agents of nodes are privileged, and everybody else must not be: both halves, each in a namespace of its own. */
 export const privileged: VerifyCheck = {
   id: 'privileged',
-  title: 'A privileged pod starts where its namespace allows it, and nowhere else',
+  title: 'Privileged pods start only in namespaces that allow them',
   trial: true,
   applies: ({ cluster }) => !isOff(argsOf(cluster)['allow-privileged']),
   work({ namespace, pods }, { patience, render }) {

@@ -1,3 +1,3 @@
 import { leadingCheck } from './leader.ts';
 
-export const scheduler = leadingCheck('kube-scheduler', 'The schedulers are well, and one of them leads');
+export const scheduler = leadingCheck('kube-scheduler', 'Schedulers are healthy and have a leader');

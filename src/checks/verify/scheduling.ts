@@ -10,7 +10,7 @@ const whoDoesIt = (component: string): string =>
 /** The whole way of a workload: Deployment, ReplicaSet, Pod (controller manager), node (scheduler), container (kubelet). */
 export const scheduling: VerifyCheck = {
   id: 'scheduling',
-  title: 'A Deployment gets its pod',
+  title: 'A Deployment can create and schedule a pod',
   trial: true,
   work: ({ namespace }, { patience }) => `s_comes scheduled ${patience} --for=condition=Available deployment/scheduled && echo available ||
   ${KUBECTL} -n ${quote(namespace)} get deployment/scheduled --request-timeout=10s -o go-template='{{range .status.conditions}}{{if eq .type "ReplicaFailure"}}denied${MESSAGE}{{"\\n"}}{{end}}{{end}}'

@@ -22,7 +22,7 @@ const unitsOf = (context: VerifyContext, host: Host): string[] =>
 
 export const units: VerifyCheck = {
   id: 'units',
-  title: 'Every unit is active and stays so',
+  title: 'Every systemd unit is active and stable',
   covers: () => true,
   probe: (host, context) => scriptOf('checks/units', { UNITS: declared(context, host).flatMap(unitsIn), PATIENCE: context.patience }),
   run(context) {

@@ -27,7 +27,7 @@ describe('a cluster with etcd on a host of its own', () => {
 
   test('is installed, etcd first, and its members are verified', async () => {
     expect((await lab.ok('apply', '--yes', '--limit', 'w-1')).stderr).not.toContain('kubectl get nodes');
-    expect((await lab.ok('apply', '--yes')).stderr).toMatch(/^ok +Every etcd member is well.*: 1 member,/m);
+    expect((await lab.ok('apply', '--yes')).stderr).toMatch(/^ok +etcd members are healthy.*: 1 member,/m);
     await lab.kubectl('create configmap kept --from-literal=n=1');
   });
 

@@ -82,7 +82,7 @@ describe('a cluster and what belongs to it', () => {
       expect(status.stdout).toMatch(/^w-1 +worker +Ready/m);
       const verify = await lab.slipway('verify');
       expect(verify.exitCode).toBe(1);
-      expect(verify.stdout).toMatch(/^FAIL +The hosts are the cluster whose keys are here\n/);
+      expect(verify.stdout).toMatch(/^FAIL +Hosts match this cluster’s identity\n/);
     });
   });
 

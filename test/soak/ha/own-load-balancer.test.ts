@@ -39,14 +39,14 @@ describe('a cluster with networks of its own choice, behind a load balancer on w
 
   test('is installed behind the documented one', async () => {
     await balance();
-    expect((await lab.ok('apply', '--yes')).stderr).toContain(`Every node reaches the API: ${addressOf('w-2')}:6443 on 2 nodes`);
+    expect((await lab.ok('apply', '--yes')).stderr).toContain(`Every node can reach the API: ${addressOf('w-2')}:6443 on 2 nodes`);
   });
 
   test('changes to the load balancers on its nodes, while its certificates keep the former name', async () => {
     await wanting('endpoint: node-local');
     await refused(lab, ['apply --yes'], { code: 'ENDPOINT_IN_USE' });
     await wanting(`certSANs: [${addressOf('w-2')}]`);
-    expect((await lab.ok('apply', '--yes')).stderr).toContain('Every node reaches the API: 127.0.0.1:6444 on 2 nodes');
+    expect((await lab.ok('apply', '--yes')).stderr).toContain('Every node can reach the API: 127.0.0.1:6444 on 2 nodes');
   });
 
   test('changes back, and its nodes give up theirs', async () => {

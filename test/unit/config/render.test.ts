@@ -13,8 +13,8 @@ test('a new file explains itself', () => {
   ).toMatchInlineSnapshot(`
    "# yaml-language-server: $schema=./cluster.schema.json
    #
-   # A cluster of Slipway. Keep this file in version control; it holds no secrets.
-   # slipway explain spec.network tells about each field.
+   # Slipway cluster file. Keep it in version control; it contains no secrets.
+   # For help with a field, run: slipway explain spec.network
    apiVersion: slipway.dev/v1
    kind: Cluster
    metadata: { name: prod }
@@ -22,7 +22,7 @@ test('a new file explains itself', () => {
    spec:
      kubernetes: { version: 1.37.3 }
 
-     # How to reach the hosts. Each host can override these.
+     # SSH connection settings. Each host can override them.
      ssh: { user: admin, identityFile: ~/.ssh/id_ed25519 }
 
      # One control plane: fewer than three hosts.
@@ -30,19 +30,19 @@ test('a new file explains itself', () => {
        - { name: cp-1, address: 10.0.0.11, roles: [control-plane] }
        - { address: 10.0.0.21 }
 
-     # Networks inside of the cluster: they must not overlap each other, nor the hosts' own. They cannot be changed later.
+     # The pod and Service CIDRs must not overlap each other or the host networks. They cannot be changed later.
      # network:
      #   podCidr: 10.244.0.0/16
      #   serviceCidr: 10.96.0.0/16
      #   flannel: { backend: vxlan }      # vxlan | host-gw | wireguard | udp
      #   proxy: { mode: iptables }        # iptables | nftables | ipvs
-     #   forwarding: scoped               # scoped: only pod traffic | accept: the whole host forwards
+     #   forwarding: scoped               # scoped: only pod traffic | accept: all traffic
 
      # runtime: { kind: containerd, registryMirrors: [] }
      # api: { endpoint: node-local, certSANs: [] }   # or endpoint: { host: lb.example.com, port: 6443 }
      # artifacts: { source: auto }       # auto | release | { mirror: URL } | { bundle: FILE } | go
      # addons: { coredns: true, metricsServer: false, manifests: [] }
-     # backup: { to: [/mnt/backup], recipients: [age1...] }   # daily, encrypted, off the hosts
+     # backup: { to: [/mnt/backup], recipients: [age1...] }   # daily encrypted off-host backups
      # components: { kubelet: { args: { v: 2 } } }
    "
   `);

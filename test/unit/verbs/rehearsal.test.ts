@@ -165,8 +165,8 @@ describe('the rehearsal of an upgrade', () => {
     expect(await rehearsed(printed)).toEqual({
       refused: [],
       told: [
-        'nobody could tell whether this is so: Every pod that has to move has a controller (connection refused)',
-        'nobody could tell whether this is so: Pods that have to move leave no files behind (connection refused)',
+        'nobody could tell whether this is so: Every pod to be evicted has a controller (connection refused)',
+        'nobody could tell whether this is so: Pods to be evicted have no local data (connection refused)',
         'the disruption budget default/web wants 1 healthy pods, and of 2 there are 1 now: default/web-1 on w-1 cannot leave before there are more',
       ],
     });

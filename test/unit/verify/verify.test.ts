@@ -63,7 +63,7 @@ describe('a verification with hosts that could not be read', () => {
     expect(answers['hosts']).toMatchObject({ ok: 'fail', message: 'w-2: root@w-2 refused the login to it', hint: 'Check the user.' });
     expect(answers['kubelet']).toEqual({
       id: 'kubelet',
-      title: 'Every kubelet is well',
+      title: 'Every kubelet is healthy',
       ok: 'pass',
       message: '2 kubelets; not looked at: w-2',
       unseen: ['w-2'],
