@@ -106,6 +106,8 @@ describe('a cluster of one control plane and one worker', () => {
     const { exitCode, stderr } = await lab.slipway('apply', '--yes');
     expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/^error w-1: .*the load balancer at /m)]);
     expect(await node()).toBe(before);
+    await writeFile(clusterFile, text);
+    await lab.ok('apply', '--yes');
   });
 
   test('names a webhook that blocks the control plane first, with the command that removes it', async () => {
