@@ -53,7 +53,7 @@ export async function askPassphrase(kind: 'new' | 'known', { options, io, of = '
   }
   if (!io.interactive || !options.input)
     throw refuse(
-      `nobody can be asked for the passphrase of ${what}: there is no terminal`,
+      `cannot prompt for the passphrase of ${what}: there is no terminal`,
       `Set ${variable}${kind === 'new' ? otherwise : ''}`,
     );
   const passphrase = await askSecret(io, `Passphrase of ${what}:`);
@@ -105,6 +105,6 @@ async function readIdentities(file: string): Promise<Keys> {
   });
   const identities = text.split('\n').flatMap((line) => (/^AGE-SECRET-KEY-\S+/.exec(line.trim())?.[0] ? [line.trim()] : []));
   identities.forEach(hide);
-  if (identities.length === 0) throw refuse('there is no private key of age in this file');
+  if (identities.length === 0) throw refuse('there is no age private key in this file');
   return { identities };
 }

@@ -22,10 +22,10 @@ export async function confirmByName(
     return true;
   }
   if (!io.interactive || !options.input) {
-    throw new SlipwayError('nobody can confirm this: there is no terminal', {
+    throw new SlipwayError('cannot prompt for confirmation: there is no terminal', {
       code: 'CONFIRMATION_NEEDED',
       category: 'usage',
-      hint: `--confirm ${name} does, and only that: --yes is not enough for this`,
+      hint: `--confirm ${name} is required: --yes is not enough for this`,
     });
   }
   if ((await askText(io, `${warning} Type its name, ${name}, to go on:`)) === name) return true;

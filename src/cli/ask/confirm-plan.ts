@@ -23,10 +23,10 @@ export function confirmPlan({ settleDisplay }: CommandSession, { options, io, no
     );
     if (options.yes) return true;
     if (!io.interactive || !options.input) {
-      throw new SlipwayError('nobody can confirm this plan: there is no terminal', {
+      throw new SlipwayError('cannot prompt to confirm this plan: there is no terminal', {
         code: 'CONFIRMATION_NEEDED',
         category: 'usage',
-        hint: 'look at it with slipway plan, then run the command with --yes',
+        hint: 'review it with slipway plan, then run the command with --yes',
       });
     }
     return ask(

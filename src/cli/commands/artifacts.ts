@@ -192,7 +192,7 @@ function print(rows: readonly Row[], { needed: { cluster, options }, io }: { nee
             columnsOf(io.stdout),
           ),
           '',
-          `${cached.length} of ${rows.length} artefacts of Kubernetes ${cluster.kubernetes.version} are in ${cache} (${inMegabytes(bytes)} MB).`,
+          `${cached.length} of ${rows.length} artifacts of Kubernetes ${cluster.kubernetes.version} are in ${cache} (${inMegabytes(bytes)} MB).`,
         ].join('\n');
       },
     }),

@@ -35,8 +35,8 @@ export const backup: Handler = async ({ options: given }, io) => {
     const bytes = files.reduce((sum, file) => sum + file.size, 0);
     lastWords(
       io,
-      `Done in ${seconds(ms)}: ${output} has ${proof.keys} keys of etcd at revision ${proof.revision}, and the keys of ${name} (${size(bytes)}).\n` +
-        `Keep it on another machine; ${recipients ? 'the private key' : 'the passphrase'} opens it, and nothing else does: slipway restore ${output}\n`,
+      `Done in ${seconds(ms)}: ${output} has ${proof.keys} etcd keys at revision ${proof.revision}, and the keys of ${name} (${size(bytes)}).\n` +
+        `Keep it on another machine; only ${recipients ? 'the private key' : 'the passphrase'} can decrypt it: slipway restore ${output}\n`,
     );
     return exitCodes.ok;
   });

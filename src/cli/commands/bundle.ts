@@ -101,7 +101,7 @@ export const verify: Handler = async ({ args, options }, io) => {
             columnsOf(io.stdout),
           ),
           '',
-          `${line}; every byte is as it was written.`,
+          `${line}; all checksums match.`,
         ].join('\n'),
     }),
   );
@@ -113,7 +113,7 @@ async function summary(path: string, artefacts: readonly LockedArtefact[]): Prom
   const others = artefacts.filter((artefact) => !isPackages(artefact));
   const list = (words: readonly string[]): string => [...new Set(words)].sort().join(', ');
   const systems = packages.length === 0 ? 'no packages' : `packages of ${list(packages.map(({ name }) => name.replace('packages-', '')))}`;
-  return `${path}: ${others.length} artefacts for ${list(others.map(({ arch }) => arch))}, ${systems}, ${inMegabytes((await stat(path)).size)} MB`;
+  return `${path}: ${others.length} artifacts for ${list(others.map(({ arch }) => arch))}, ${systems}, ${inMegabytes((await stat(path)).size)} MB`;
 }
 
 function bundlePath(cluster: Cluster, { clusterFile, given }: { clusterFile: string; given: unknown }): string {
@@ -121,7 +121,7 @@ function bundlePath(cluster: Cluster, { clusterFile, given }: { clusterFile: str
     throw new SlipwayError(`bundle create prints no document: its -o names the file to write`, {
       code: 'OPTION_INVALID',
       category: 'usage',
-      hint: `slipway bundle verify FILE -o ${given} tells what a bundle has; for a file of that name, -o ./${given}`,
+      hint: `slipway bundle verify FILE -o ${given} shows a bundle’s contents; for a file of that name, -o ./${given}`,
     });
   if (typeof given === 'string') return resolve(given);
   return bundlePathOf(cluster) ?? join(dirname(clusterFile), `${cluster.name}-${cluster.kubernetes.version}.bundle`);
@@ -146,7 +146,7 @@ async function systemsOf(cluster: Cluster, { options, io, signal }: Asking): Pro
   if (archs && !wantsPackages) return archs.map((arch) => ({ arch, system: NONE }));
   if (archs && named.length > 0) return archs.flatMap((arch) => named.map((system) => ({ arch, system })));
   io.stderr.write(
-    `Asking ${cluster.hosts.length} hosts for their systems and processors (or name them: --system debian-12 --arch amd64)\n`,
+    `Querying ${cluster.hosts.length} hosts for their operating systems and architectures (or name them: --system debian-12 --arch amd64)\n`,
   );
   const found = await askSystems(cluster, { input: options['input'] !== false, io, signal });
   refuseUnknown(archs ?? [], found);
@@ -165,10 +165,10 @@ async function systemsOf(cluster: Cluster, { options, io, signal }: Asking): Pro
 function refuseUnknown(archs: readonly Architecture[], found: readonly HostSystem[]): void {
   const unknown = archs.filter((arch) => !found.some((host) => host.arch === arch));
   if (unknown.length === 0) return;
-  throw new SlipwayError(`--arch names ${unknown.join(' and ')}, which no host has: nobody says for which system its packages are`, {
+  throw new SlipwayError(`--arch names ${unknown.join(' and ')}, which no host has: the operating system for its packages is unknown`, {
     code: 'OPTION_INVALID',
     category: 'usage',
-    hint: 'Name the system too, such as --system debian-12, or leave packages out with --no-packages.',
+    hint: 'Name the system too, such as --system debian-12, or skip packages with --no-packages.',
   });
 }
 

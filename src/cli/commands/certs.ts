@@ -29,7 +29,7 @@ export const status: Handler = async ({ options: given }, io) => {
     const data = await certificates(session);
     await session.settleDisplay();
     const left = (days: number | undefined): string =>
-      days === undefined ? 'not there, or no certificate' : days < 0 ? 'has ended' : count(days, 'day');
+      days === undefined ? 'missing or not a certificate' : days < 0 ? 'expired' : count(days, 'day');
     const text = (): string =>
       [
         table(
@@ -80,7 +80,7 @@ export const useCa: Handler = async ({ args: [name], options: given }, io) => {
   const read = async (flag: string): Promise<string | undefined> =>
     given[flag] === undefined ? undefined : textOf(given[flag] as string, `--${flag} `);
   if (given['cert'] === undefined)
-    throw new SlipwayError('which authority is to sign?', {
+    throw new SlipwayError('which CA should sign?', {
       code: 'OPTION_INVALID',
       category: 'usage',
       hint: 'name its certificate with --cert',
@@ -89,10 +89,10 @@ export const useCa: Handler = async ({ args: [name], options: given }, io) => {
   return withSession('certs use-ca', { options, io }, async (session) => {
     const { ca, rotated } = await useAuthority(session, { name: authority, files, confirm: confirmPlan(session, { options, io }) });
     if (rotated === undefined)
-      return ending(session, { finish: { kind: 'unchanged' }, options, io }, () => `${ca} signs for the ${authority} authority.`);
+      return ending(session, { finish: { kind: 'unchanged' }, options, io }, () => `${ca} signs for the ${authority} CA.`);
     const { finish, waitsFor, refused } = rotated;
     return ending(session, { finish, options, io, waitsFor }, (took) =>
-      [waitsFor ? firstOf(waitsFor, took) : `${ca} signs for the ${authority} authority, after ${took}.`, ...newKubeconfigs(refused)].join(
+      [waitsFor ? firstOf(waitsFor, took) : `${ca} signs for the ${authority} CA, after ${took}.`, ...newKubeconfigs(refused)].join(
         '\n',
       ),
     );
@@ -106,7 +106,7 @@ export const requests: Handler = async ({ args: names, options: given }, io) => 
     const open = await openRequests(session, names);
     await session.settleDisplay();
     if (open.size === 0) {
-      lastWords(io, 'Nothing must be signed: no certificate is missing or near its end.\n');
+      lastWords(io, 'Nothing to sign: no certificate is missing or about to expire.\n');
       return exitCodes.ok;
     }
     const directory = (given['out'] as string | undefined) ?? `${session.cluster.name}-requests`;
@@ -152,7 +152,7 @@ async function textOf(file: string, what = ''): Promise<string> {
 const firstOf = (waitsFor: NonNullable<Rotated['waitsFor']>, took: string): string =>
   `All hosts accept the new authority, after ${took}. ${
     waitsFor === 'pods'
-      ? 'The former one cannot vouch for it: restart pods that talk to the API, then run slipway certs rotate-ca kubernetes'
+      ? 'The previous CA cannot cross-sign it: restart pods that talk to the API, then run slipway certs rotate-ca kubernetes'
       : 'Its certificates must be signed where its key is: slipway certs requests'
   }`;
 
@@ -162,12 +162,12 @@ const newKubeconfigs = (refused: readonly string[]): string[] =>
 const leftAlone = (names: readonly string[]): string[] =>
   names.length > 0
     ? [
-        `What you have given was left alone: ${list(names)}. Replace it with slipway certs use-ca, or with slipway certs rotate-ca ${names.join(' ')}`,
+        `Skipped, because you supplied it: ${list(names)}. Replace it with slipway certs use-ca, or with slipway certs rotate-ca ${names.join(' ')}`,
       ]
     : [];
 
 function unknownNames(names: readonly string[], { verb, among }: { verb: string; among: readonly Rotatable[] }): SlipwayError {
-  return new SlipwayError(verb === 'certs use-ca' ? `there is no authority ${list(names)}` : `there is no ${list(names)} to rotate`, {
+  return new SlipwayError(verb === 'certs use-ca' ? `there is no CA ${list(names)}` : `there is no ${list(names)} to rotate`, {
     code: 'ROTATION_UNKNOWN',
     category: 'usage',
     hint: `slipway ${verb} takes ${list(among.map(rotatableName))}${verb === 'certs use-ca' ? '' : '; without a name it takes all'}`,
@@ -193,7 +193,7 @@ function rotating(verb: string, among: readonly Rotatable[]): Handler {
         [
           waitsFor ? firstOf(waitsFor, took) : `Rotated in ${took}.`,
           ...(resumed.length > 0
-            ? [`This went on with an earlier rotation, and made no other new ${list(resumed.map(rotatableName))}.`]
+            ? [`Resumed an earlier rotation, and did not create another new ${list(resumed.map(rotatableName))}.`]
             : []),
           ...leftAlone(spared.map(rotatableName)),
           ...newKubeconfigs(refused),

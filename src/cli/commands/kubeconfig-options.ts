@@ -13,8 +13,8 @@ export function accessOption(given: Given): Access | undefined {
   const reserved = [user ?? DEFAULT_USER, ...groups].find((name) => name.startsWith('system:') || !/^[^\s\p{C}]{1,64}$/u.test(name));
   if (reserved !== undefined)
     throw invalid(
-      `${JSON.stringify(reserved)} cannot be the name of a person or a group`,
-      'one word of at most 64 characters; what begins with system: is Kubernetes’ own, and its rights cannot be withdrawn',
+      `${JSON.stringify(reserved)} is not a valid user or group name`,
+      'one word of at most 64 characters; names that begin with system: are reserved by Kubernetes, and their permissions cannot be revoked',
     );
   if (namespace !== undefined && role === undefined) throw invalid('--namespace limits a role, and needs --role', ROLE_HINT);
   if (namespace !== undefined && !/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/.test(namespace))
@@ -35,7 +35,7 @@ export function expiresOption(given: Given): number {
   const [, count, unit] = /^(\d{1,5})(h|d)$/.exec(text) ?? [];
   const days = Number(count) / (unit === 'd' ? 1 : HOURS_PER_DAY);
   if (days > 0 && days <= 3650) return days;
-  throw invalid(`--expires wants hours or days, not ${text}`, 'for instance --expires 8h or --expires 30d');
+  throw invalid(`--expires expects hours or days, not ${text}`, 'for instance --expires 8h or --expires 30d');
 }
 
 /** Throws OPTION_INVALID (usage). */

@@ -36,7 +36,7 @@ export const kubeconfig: Handler = async ({ options: given }, io) => {
   const [file, ...behind] = filesOf(given, io);
   // Standard error is what CI systems keep and show: no place for a key.
   if (file === undefined && given['events'] === '-')
-    throw new SlipwayError('--events - and the kubeconfig both want standard output', {
+    throw new SlipwayError('--events - and the kubeconfig both use standard output', {
       code: 'OUTPUT_CONFLICT',
       category: 'usage',
       hint: 'write one of them to a file: --out FILE, or --events FILE',
@@ -117,7 +117,7 @@ function filesOf(given: Readonly<Record<string, unknown>>, { env }: Io): string[
 async function textOf(file: string): Promise<string | undefined> {
   try {
     // Root can put a file in the place of /dev/null, and a pipe may never end.
-    if (!(await stat(file)).isFile()) throw new Error('it is no ordinary file');
+    if (!(await stat(file)).isFile()) throw new Error('it is not a regular file');
     return await readFile(file, 'utf8');
   } catch (error) {
     if (isCode(error, 'ENOENT')) return undefined;
@@ -141,7 +141,7 @@ function notWritten(file: string, cause: unknown): SlipwayError {
     code: 'KUBECONFIG_NOT_WRITTEN',
     category: 'usage',
     where: { file },
-    hint: 'name another place with --out FILE',
+    hint: 'name another path with --out FILE',
     cause,
   });
 }

@@ -53,7 +53,7 @@ function refuseBesideFrom(options: Readonly<Record<string, unknown>>): void {
   if (options['from'] === undefined) return;
   const beside = Object.entries(OF_HOSTS).filter(([name]) => options[name] !== undefined && options[name] !== false);
   if (beside.length === 0) return;
-  throw new SlipwayError(`--from brings hosts as they were: ${list(beside.map(([, flag]) => flag))} cannot be given beside it`, {
+  throw new SlipwayError(`--from restores hosts from a snapshot: ${list(beside.map(([, flag]) => flag))} cannot be combined with it`, {
     code: 'OPTION_INVALID',
     category: 'usage',
     hint: 'leave it out',
@@ -171,7 +171,7 @@ function accessText(offline: boolean, refused: readonly Refused[]): string {
 }
 
 function refusedText(refused: readonly Refused[]): string {
-  if (refused.length === 0) return 'no packet wanted to leave';
+  if (refused.length === 0) return 'no outbound packets';
   const parts = refused.map(({ protocol, port, packets }) => `${packets} ${protocol}${port === undefined ? '' : ` to port ${port}`}`);
   return `refused packets: ${parts.join(', ')}`;
 }

@@ -68,7 +68,7 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
       if (entry.code === 'error') io.stdout.write(errorLines(entry));
       else if (entry.code !== 'opened' && entry.code !== 'ended' && entry.code !== 'remote' && entry.code !== 'display') handle(entry);
     }
-    io.stderr.write(`All of it: ${path}\n`);
+    io.stderr.write(`Full log: ${path}\n`);
   }
   return exitCodes.ok;
 };

@@ -30,7 +30,7 @@ export interface GlobalOptions {
 export function wholeNumber(value: unknown, flag: string): number {
   const number = Number(value);
   if (Number.isInteger(number) && number > 0) return number;
-  throw new SlipwayError(`${flag} wants a whole number above zero, not ${String(value)}`, {
+  throw new SlipwayError(`${flag} expects a whole number above zero, not ${String(value)}`, {
     code: 'OPTION_INVALID',
     category: 'usage',
     hint: `for instance ${flag} 3`,
@@ -79,7 +79,7 @@ export function globalOptions(given: Readonly<Record<string, unknown>>): GlobalO
     deleteData: given['deleteData'] === true,
   };
   if (options.events === '-' && options.output !== 'text') {
-    throw new SlipwayError(`--events - and -o ${options.output} both want standard output`, {
+    throw new SlipwayError(`--events - and -o ${options.output} both use standard output`, {
       code: 'OUTPUT_CONFLICT',
       category: 'usage',
       hint: 'write the events to a file: --events FILE',
@@ -92,7 +92,7 @@ export function globalOptions(given: Readonly<Record<string, unknown>>): GlobalO
 export function clusterIdOption(given: Readonly<Record<string, unknown>>): string | undefined {
   const id = given['clusterId'] as string | undefined;
   if (id === undefined || /^[0-9a-f]{32}$/.test(id)) return id;
-  throw new SlipwayError(`--cluster-id wants the id of a cluster, not ${id}`, {
+  throw new SlipwayError(`--cluster-id expects the id of a cluster, not ${id}`, {
     code: 'OPTION_INVALID',
     category: 'usage',
     hint: '32 hexadecimal digits: the error that refuses the hosts shows them',
@@ -104,7 +104,7 @@ export function architectures(given: unknown): readonly Architecture[] | undefin
   const words = ((given as string[] | undefined) ?? []).flatMap((text) => text.split(','));
   const unknown = words.find((word) => word !== 'amd64' && word !== 'arm64');
   if (unknown !== undefined) {
-    throw new SlipwayError(`--arch wants amd64 or arm64, not ${unknown}`, {
+    throw new SlipwayError(`--arch expects amd64 or arm64, not ${unknown}`, {
       code: 'OPTION_INVALID',
       category: 'usage',
       hint: 'for instance --arch amd64,arm64',

@@ -36,11 +36,11 @@ export const remove: Handler = async ({ args, options: given }, io) => {
 export function leftOnDead(hosts: readonly Host[]): string[] {
   const servers = hosts.filter(isServer).map(({ name }) => name);
   return [
-    'Nothing was done on what is gone. Should it start again, it is no node or member until slipway join; slipway reset --limit with the old file cleans it.',
+    'Nothing was changed on the dead hosts. If one starts again, it is not a node or etcd member until slipway join; slipway reset --limit with the old file cleans it.',
     ...(servers.length === 0
       ? []
       : [
-          `The keys on ${list(servers)} still open the cluster: erase the disk. If others may have it: slipway certs rotate-ca, slipway secrets rotate --now, then new Secrets.`,
+          `The keys on ${list(servers)} still give access to the cluster: erase the disk. If others may have it: slipway certs rotate-ca, slipway secrets rotate --now, then new Secrets.`,
         ]),
   ];
 }

@@ -11,7 +11,7 @@ export const repair: Handler = async ({ options: given }, io) => {
   return withSession('repair', { options, io }, async (session) => {
     const { finish, pending } = await repairHosts(session, { ...options, confirm: confirmPlan(session, { options, io }) });
     return ending(session, { finish, options, io, pending }, (took) =>
-      finish.kind === 'unchanged' ? `Nothing to mend (${took}).` : `Mended in ${took}.`,
+      finish.kind === 'unchanged' ? `Nothing to repair (${took}).` : `Repaired in ${took}.`,
     );
   });
 };

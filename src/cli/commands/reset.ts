@@ -23,17 +23,17 @@ export const reset: Handler = async ({ options: given }, io) => {
         await session.settleDisplay();
         io.stderr.write(`${planText(plan, { paint: painter(io.color.stderr), details: options.verbose })}\n`);
         const hosts = limit ?? cluster.hosts.map((host) => host.name);
-        const warning = `Everything of the cluster on ${hosts.join(', ')} will be gone, data too.`;
+        const warning = `All cluster components and data on ${hosts.join(', ')} will be deleted.`;
         return confirmByName({ name: cluster.name, given: name, warning }, { options, io });
       },
     });
     return ending(session, { finish, options, io }, (took) =>
       finish.kind === 'unchanged'
-        ? `Nothing to do: nothing of the cluster is on ${options.limit.length === 0 ? 'its hosts' : options.limit.join(', ')} (${took}).`
-        : `Done in ${took}: the hosts are as they were found.` +
+        ? `Nothing to do: the cluster is not installed on ${options.limit.length === 0 ? 'its hosts' : options.limit.join(', ')} (${took}).`
+        : `Done in ${took}: the hosts are back in their original state.` +
           (options.limit.length > 0
             ? ''
-            : `\nThe authorities and keys of ${session.cluster.name} stay in ${session.state.directory}: remove it when you do not need them again.`) +
+            : `\nThe CAs and keys of ${session.cluster.name} stay in ${session.state.directory}: remove it when you no longer need them.`) +
           (finish.backup ? `\n${restoreHint(finish.backup, options)}` : ''),
     );
   });

@@ -48,11 +48,11 @@ export const restore: Handler = async ({ args: [file], options: given }, io) => 
     throw new SlipwayError(
       ways.length === 0
         ? 'restore from what?'
-        : 'only one of a backup, --snapshot, --before-upgrade, --from-member and --discard can be meant',
+        : 'only one of a backup, --snapshot, --before-upgrade, --from-member and --discard can be given',
       {
         code: 'OPTION_INVALID',
         category: 'usage',
-        hint: 'slipway restore FILE, with what slipway backup has written; slipway restore --snapshot, for the newest local snapshot; or slipway restore --from-member HOST, with the host whose etcd is left',
+        hint: 'slipway restore FILE, with a file from slipway backup; slipway restore --snapshot, for the newest local snapshot; or slipway restore --from-member HOST, with the surviving etcd member',
       },
     );
   if (file !== undefined) return fromBackup(await openBackup(file, { ...call, identity: given['identity'] as string | undefined }), call);
@@ -94,8 +94,8 @@ async function fromSnapshot(session: CommandSession, { snapshot, call }: { snaps
   refuseWrongName(name, call.name);
   const confirm: Confirm = (proposal) => {
     const warning = begunWith(proposal.context, snapshot)
-      ? `${name} has the data of this backup already, and keeps what it was told since it got them.`
-      : `Everything that ${name} was told since ${snapshot.taken} will be gone.`;
+      ? `${name} has the data of this backup already, and keeps the changes made since it was restored.`
+      : `All changes to ${name} since ${snapshot.taken} will be lost.`;
     return confirming(session, call, warning)(proposal);
   };
   const { options, io } = call;
@@ -112,11 +112,11 @@ async function fromSnapshot(session: CommandSession, { snapshot, call }: { snaps
 
 /** The closing message of a restore from a snapshot. */
 const asItWas = ({ name, addons }: Cluster, { taken }: Pick<Snapshot, 'taken'>): string[] => [
-  `${name} is as it was at ${taken}, and works.`,
+  `${name} is restored to its state at ${taken}, and is healthy.`,
   ...(addons.manifests.length > 0
-    ? ['So is what spec.addons.manifests names: slipway apply brings it up to date, and deletes what has left these files since.']
+    ? ['Objects from spec.addons.manifests were restored too: slipway apply updates them, and prunes those since removed from the files.']
     : []),
-  `Where etcd had data before, they are kept in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
+  `Any previous etcd data is kept in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
 ];
 
 async function fromMember({ member: given, ...from }: { member: string; othersAreGone: boolean }, call: Call): Promise<number> {
@@ -130,7 +130,7 @@ async function fromMember({ member: given, ...from }: { member: string; othersAr
         hint: 'name the one whose etcd is to be kept',
       });
     refuseWrongName(session.cluster.name, name);
-    const warning = `What ${given} had not yet heard of when the others were lost is gone, and the others can never come back with their data.`;
+    const warning = `Writes not yet replicated to ${given} are lost, and the other members can never rejoin with their data.`;
     const finish = await restoreFrom(session, { ...from, confirm: confirming(session, call, warning) });
     const lost = session.cluster.hosts.filter((host) => isEtcdMember(host) && host.name !== member);
     const noted = await readNodeNames(session.state.directory);
@@ -146,10 +146,10 @@ async function fromMember({ member: given, ...from }: { member: string; othersAr
         ...(lost.length === 0
           ? []
           : [
-              'Keep the lost ones from starting again as they are: together they could go on as a second cluster, with the old data.',
+              'Do not let the lost members start again as they are: together they could form a second cluster, with the old data.',
               'Then join new members.',
             ]),
-        `The data as they were stay on the host, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
+        `The previous data stays on the host, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
       ]),
     );
   });
@@ -159,7 +159,7 @@ const discardKept = ({ options, io }: Call): Promise<number> =>
   withSession('restore', { options, io }, async (session) => {
     const finish = await discard(session, { confirm: confirmPlan(session, { options, io }) });
     return ending(session, { finish, options, io }, (took) =>
-      done(took, [finish.kind === 'unchanged' ? 'no restore has kept anything.' : 'what restores had kept is deleted.']),
+      done(took, [finish.kind === 'unchanged' ? 'there is no pre-restore data to delete.' : 'the pre-restore data is deleted.']),
     );
   });
 

@@ -31,8 +31,8 @@ export const push: Handler = async ({ options: given }, io) => {
 
 const outcomes: Readonly<Record<Pulled, string>> = {
   written: 'this machine has the state directory now, and can change the cluster.',
-  same: 'the state directory here is the same already.',
-  older: 'the copy is older than the state directory here: slipway state push renews it.',
+  same: 'the state directory here is already up to date.',
+  older: 'the copy is older than the state directory here: slipway state push updates it.',
 };
 
 /** Brings that copy to this machine. */
@@ -74,7 +74,7 @@ export const decrypt: Handler = async ({ options: given }, io) => {
     io,
     done === 'there'
       ? `${directory} is not encrypted.\n`
-      : `Done: private keys and secrets in ${directory} lie in the clear, for your user alone.\n`,
+      : `Done: private keys and secrets in ${directory} are stored unencrypted, readable only by your user.\n`,
   );
   return exitCodes.ok;
 };
@@ -88,6 +88,6 @@ async function ownDirectory(file: string): Promise<{ directory: string; cluster:
     code: 'STATE_NONE',
     category: 'usage',
     where: { file: directory },
-    hint: 'slipway apply makes it, and slipway state pull brings that of a cluster that somebody else has made',
+    hint: 'slipway apply creates it, and slipway state pull fetches it for a cluster installed from another machine',
   });
 }

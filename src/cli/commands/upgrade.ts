@@ -64,7 +64,7 @@ function rolloutOption(nodes: string | undefined): Partial<Cluster['rollout']> {
   if (nodes === undefined) return {};
   if (percentage.safeParse(nodes).success) return { maxUnavailable: nodes };
   if (/^[1-9]\d*$/.test(nodes)) return { maxUnavailable: Number(nodes) };
-  throw new SlipwayError(`--max-unavailable wants a number of nodes or a percentage, not ${nodes}`, {
+  throw new SlipwayError(`--max-unavailable expects a number of nodes or a percentage, not ${nodes}`, {
     code: 'OPTION_INVALID',
     category: 'usage',
     hint: 'for instance --max-unavailable 3, or --max-unavailable 20%',
@@ -88,10 +88,10 @@ function versionAmong(ways: ReturnType<typeof waysFrom>, where: 'next' | 'back')
   const found = ways[where];
   if (found !== undefined) return found;
   if (where === 'back')
-    throw new SlipwayError('nobody knows which version of Kubernetes the cluster had before', {
+    throw new SlipwayError('the cluster’s previous Kubernetes version is unknown', {
       code: 'NOTHING_TO_ROLL_BACK',
       category: 'refused',
-      hint: 'the snapshots of slipway upgrade in /var/lib/slipway/before-upgrade say from where it came; if they are lost with their host, write that version to the cluster file, and run this again',
+      hint: 'the snapshots of slipway upgrade in /var/lib/slipway/before-upgrade record the previous version; if they are lost with their host, write that version to the cluster file, and run this again',
     });
   const [newest] = ways.running.slice(-1);
   throw new SlipwayError(

@@ -25,7 +25,7 @@ export const verify: Handler = async ({ options: given }, io) => {
   const deep = given['deep'] === true;
   const wait = given['wait'] === undefined ? undefined : wholeNumber(given['wait'], '--wait');
   if (network && (file !== undefined || deep || wait !== undefined)) {
-    throw new SlipwayError('--network looks at the network between the hosts alone, without --report, --deep and --wait', {
+    throw new SlipwayError('--network checks only the network between the hosts, without --report, --deep and --wait', {
       code: 'OPTION_INVALID',
       category: 'usage',
       hint: 'slipway verify --network -o json > network.json',
@@ -37,7 +37,7 @@ export const verify: Handler = async ({ options: given }, io) => {
     if (file !== undefined) await writeFile(file, escaped(await formats[format!](report)));
   };
   // What stays when this is killed, in place of the report of another day.
-  await keep(unfinishedReport(loaded.cluster, { message: 'it is still at work, or was killed' }, began));
+  await keep(unfinishedReport(loaded.cluster, { message: 'it is still running, or was killed' }, began));
   return withSession('verify', { options, io, loaded }, async (session) => {
     if (network) {
       const report = await verifyNetwork(session);

@@ -67,15 +67,15 @@ export function keyComplaint(path: string, home: string): string | undefined {
   try {
     const state = statSync(file, { throwIfNoEntry: false });
     if (state === undefined) return 'there is no such file';
-    if (!state.isFile() || state.size > 100_000) return 'this is no private key';
+    if (!state.isFile() || state.size > 100_000) return 'this is not a private key';
     const text = readFileSync(file, 'utf8');
     if (!/PRIVATE KEY|PuTTY/.test(text)) {
       return /^(?:ssh-|ecdsa-|sk-)/.test(text)
         ? 'this is the public key: name the private one, which has no .pub'
-        : 'this is no private key';
+        : 'this is not a private key';
     }
     const key = parseKey(text);
-    return key instanceof Error && !/passphrase/i.test(key.message) ? `this is no private key that can be read: ${key.message}` : undefined;
+    return key instanceof Error && !/passphrase/i.test(key.message) ? `this private key cannot be read: ${key.message}` : undefined;
   } catch (error) {
     return messageOf(error);
   }

@@ -29,7 +29,7 @@ export function liveText(
     ...lines,
     ...(more === 0
       ? []
-      : [paint('dim', `  and ${more} more; ${rest === 0 ? 'all were looked at' : `${rest} of ${all.length} are still being looked at`}`)]),
+      : [paint('dim', `  and ${more} more; ${rest === 0 ? 'all were checked' : `${rest} of ${all.length} are still being checked`}`)]),
   ].join('\n');
 }
 

@@ -85,8 +85,8 @@ export function parseHost(text: string): HostEntry[] | string {
   const [, name, user, place, portText] = /^(?:([^=@]+)=)?(?:([^@]+)@)?(.*:.*:.*|.+?)(?::(\d+))?$/.exec(text) ?? [];
   if (place === undefined) return `${word} is not a host`;
   const port = portText === undefined ? undefined : Number(portText);
-  if (port !== undefined && (port < 1 || port > 65_535)) return `${word} has a port that does not exist`;
-  if (user !== undefined && !userName.safeParse(user).success) return `${word} has a user name that cannot be one`;
+  if (port !== undefined && (port < 1 || port > 65_535)) return `${word} has an invalid port`;
+  if (user !== undefined && !userName.safeParse(user).success) return `${word} has an invalid user name`;
   const addresses = expand(lastOctets(place));
   if (typeof addresses === 'string') return `${word} ${addresses}`;
   const names = name === undefined ? undefined : expand(name);

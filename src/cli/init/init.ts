@@ -179,7 +179,7 @@ async function withPerson(wizard: Wizard, { person, survey, confidence, judge, n
     return await finish(wizard, { draft, blocked: remarksOn(draft, { judge, paint }).blocked, person, next, confided });
   } catch (error) {
     if (!isSlipwayError(error) || error.code !== 'ABORTED' || Object.keys(kept.read()).length === 0) throw error;
-    throw aborted(error, 'your answers are kept: the same command goes on from here');
+    throw aborted(error, 'your answers are kept: run the same command to resume');
   }
 }
 
@@ -190,8 +190,8 @@ async function goOnWith(kept: Kept, { person, say }: { person: Person; say: Wiza
   const { hosts } = said;
   say(
     hosts === undefined
-      ? 'Answers of the last time are kept.'
-      : `The last time you came as far as ${hosts.length === 1 ? 'one host' : `${hosts.length} hosts`}: ${andMore(hosts.map(keyOf), 20)}`,
+      ? 'Your previous answers were saved.'
+      : `Last time you entered ${hosts.length === 1 ? 'one host' : `${hosts.length} hosts`}: ${andMore(hosts.map(keyOf), 20)}`,
   );
   // There is no question before this one, and only a no throws answers away.
   let goesOn: boolean | Back = back;
@@ -239,8 +239,8 @@ function remarksOn(draft: Known, { judge, paint }: { judge: Judge; paint: Wizard
 function inheritedKeys({ file, answers: { name } }: Known): { message: string; hint: string }[] {
   const directory = stateDirectory(file, name);
   if (!existsSync(directory)) return [];
-  const hint = 'If they are those of another cluster that still runs, give this one another name.';
-  return [{ message: `${directory} is there already: the cluster gets the authorities and keys in it`, hint }];
+  const hint = 'If they belong to another running cluster, give this one another name.';
+  return [{ message: `${directory} already exists: the cluster will use the CAs and keys in it`, hint }];
 }
 
 interface Finish {
@@ -261,7 +261,7 @@ async function finish(wizard: Wizard, { draft, blocked, person, next, confided }
   say(`Wrote ${options.file}.`);
   const command = (verb: string): string => nextCommand([verb], { file: options.file });
   const onward = `${command('plan')} shows what would be done; ${command('apply')} does it`;
-  if (blocked) say('What is named above as an error must be mended on the hosts before the installation can begin.');
+  if (blocked) say('Fix the errors above on the hosts before installing.');
   if (person !== undefined && next !== undefined) {
     if (next.wanted !== undefined && !blocked) return next.run(next.wanted, options.file, confided);
     const verb = await person

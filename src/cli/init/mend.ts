@@ -96,7 +96,7 @@ async function confirmKeys(
   say(`\n${keys.length === 1 ? 'One host is' : `${keys.length} hosts are`} not in known_hosts yet, and present:`);
   say(keysText(keys));
   if (new Set(keys.map(({ fingerprint }) => fingerprint)).size < keys.length)
-    say('Some have the same key: they were probably copied from one image.\nGive them keys of their own some time.');
+    say('Some have the same key: they were probably copied from one image.\nConsider regenerating their host keys.');
   say('The console of a host shows its own:\n  ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub');
   const hosts = unknown.map(({ host }) => host);
   const good = await person.confirm({
@@ -109,7 +109,7 @@ async function confirmKeys(
     survey.again(hosts);
     return {};
   }
-  return decide(hosts, { person, survey, confidence, known, message: `${some(hosts)}: not looked at. What now?`, choices: [] });
+  return decide(hosts, { person, survey, confidence, known, message: `${some(hosts)}: not checked. What now?`, choices: [] });
 }
 
 async function mendFailures(failed: readonly (readonly [string, Failure])[], mending: Mending): Promise<Partial<Answers> | Back> {
@@ -140,7 +140,7 @@ function secretName({ kind, subject }: SecretQuestion, count: number): string {
   if (kind === 'passphrase') return `Type the passphrase of ${subject}`;
   if (kind === 'sudo-password') return `Type the password that sudo wants${shared}`;
   if (kind === 'answer') return 'Type what the login asks for';
-  return `No key was taken: type the password of ${subject.replace(/@[^@]*$/, '')}${shared}`;
+  return `No SSH key was accepted: type the password of ${subject.replace(/@[^@]*$/, '')}${shared}`;
 }
 
 interface Decision extends Omit<Mending, 'say' | 'paint'> {
@@ -164,7 +164,7 @@ async function decide(
       ...(hosts.length > 1 ? [{ value: 'single', name: 'Decide about each of them' }] : []),
       ...(hosts.length < all.length ? [{ value: 'drop', name: `Leave ${hosts.length === 1 ? 'it' : 'them'} out` }] : []),
       { value: 'hosts', name: 'Change the list of hosts' },
-      { value: 'keep', name: `Keep ${hosts.length === 1 ? 'it' : 'them'} in the file, not looked at` },
+      { value: 'keep', name: `Keep ${hosts.length === 1 ? 'it' : 'them'} in the file, not checked` },
     ],
   });
   switch (answer) {
@@ -279,8 +279,8 @@ export function refuseFailures(results: ReadonlyMap<string, Seen>): void {
   const [first] = errors;
   if (first !== undefined) {
     throw new SlipwayErrors(
-      `${errors.length} of ${results.size} hosts cannot be looked at; nothing was written`,
-      { code: 'INIT_HOSTS_FAILED', category: first.category, hint: 'With --no-connect the file is written without looking at the hosts.' },
+      `${errors.length} of ${results.size} hosts cannot be checked; nothing was written`,
+      { code: 'INIT_HOSTS_FAILED', category: first.category, hint: 'With --no-connect the file is written without checking the hosts.' },
       errors,
     );
   }

@@ -105,7 +105,7 @@ function takenBy(all: readonly Facts[]): string[] {
 
 /** What speaks for a network of pods or Services, or against it. */
 export function whyNetwork(cidr: string, all: readonly Facts[]): string {
-  if (all.length === 0) return 'No host was looked at.';
+  if (all.length === 0) return 'No host was checked.';
   const other = takenBy(all).find((taken) => overlaps(cidr, taken));
   return other === undefined ? 'No host has a route into it.' : `It overlaps ${other}, to which a host has a route.`;
 }
@@ -192,7 +192,7 @@ export function whyNodeNetwork(cidr: string, hosts: readonly HostEntry[], facts:
   const fault = usualFault(known);
   if (fault !== undefined) return `${cidr === '' ? 'This way' : 'Without it'} ${fault}.`;
   if (known.some(isStrange)) return 'SSH reaches hosts by addresses that are not their own.';
-  if (cidr !== '') return `Every host ${known.length < hosts.length ? 'that was looked at ' : ''}has an address there.`;
+  if (cidr !== '') return `Every host ${known.length < hosts.length ? 'that was checked ' : ''}has an address there.`;
   return hosts.every(({ address }) => isIPv4(address))
     ? 'SSH reaches each host by an address of its own.'
     : 'A host that is given by name takes the address of its default route.';
@@ -223,11 +223,11 @@ export function nodePlaces(cidr: string, hosts: readonly HostEntry[], facts: Rea
 }
 
 function notLookedAt(host: string, cidr: string): SlipwayError {
-  return new SlipwayError(`${host} was not looked at, so its address in ${cidr} is not known`, {
+  return new SlipwayError(`${host} was not checked, so its address in ${cidr} is not known`, {
     code: 'NETWORK_NOT_FOUND',
     category: 'usage',
     where: { host },
-    hint: 'Let it be looked at, or leave it out. Or name no node network, and give each host its privateAddress in the file.',
+    hint: 'Let init check it, or remove it. Or name no node network, and give each host its privateAddress in the file.',
   });
 }
 

@@ -93,11 +93,11 @@ const readOnce = once(({ host = [], user }: InitOptions) => oncePerText((home) =
 /** Questions that only flags can answer, because there is no terminal or because nothing may be asked: all of them at once. */
 export function unanswerable(flags: readonly string[]): SlipwayError {
   return new SlipwayError(
-    `nobody can be asked (there is no terminal, or --yes or --no-input was given), and ${flags.join(' and ')} ${flags.length === 1 ? 'is' : 'are'} missing`,
+    `cannot prompt for input (there is no terminal, or --yes or --no-input was given), and ${flags.join(' and ')} ${flags.length === 1 ? 'is' : 'are'} missing`,
     {
       code: 'QUESTION_UNANSWERABLE',
       category: 'usage',
-      hint: 'For instance: slipway init --yes --host 10.0.0.[11-13] --user admin. Every other question has a proposal, and a flag: slipway init --help.',
+      hint: 'For instance: slipway init --yes --host 10.0.0.[11-13] --user admin. Every other question has a default and a flag: slipway init --help.',
     },
   );
 }

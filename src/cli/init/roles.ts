@@ -34,7 +34,7 @@ export function possibleCounts(hosts: number): number[] {
 export function whyCount(count: number, hosts: number): string {
   if (count === 1 && hosts === 1) return 'One control plane, as there is one host.';
   if (count === 1 && hosts === 2) return 'One control plane: with two, both would have to be up all the time.';
-  if (count === 1) return 'One control plane: while it is down, pods go on but nothing can be changed.';
+  if (count === 1) return 'One control plane: while it is down, pods keep running but nothing can be changed.';
   if (count % 2 === 0) return `${count} control planes survive the loss of ${count / 2 - 1}.`;
   return `${count} control planes: the cluster survives the loss of any ${count === 3 ? 'one' : (count - 1) / 2} of them.`;
 }
@@ -139,8 +139,8 @@ function wishFault(hosts: readonly HostEntry[], wanted: Wish): SlipwayError | un
   }
   if (wanted === undefined || (Number.isInteger(wanted) && wanted >= 1 && wanted <= hosts.length)) return undefined;
   return invalid(
-    `${wanted} control planes cannot be made of ${count(hosts.length, 'host')}`,
-    `Say --control-planes with ${possibleCounts(hosts.length).join(', ')}.`,
+    `${wanted} control planes are not possible with ${count(hosts.length, 'host')}`,
+    `Use --control-planes with ${possibleCounts(hosts.length).join(', ')}.`,
   );
 }
 
