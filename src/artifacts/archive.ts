@@ -101,10 +101,10 @@ function checked({ size, read }: Bytes, { path, sha256 }: { path: string; sha256
         yield chunk;
       }
       if (hash.digest('hex') === sha256) return;
-      throw new SlipwayError(`The cached file ${path} does not have its bytes any more`, {
+      throw new SlipwayError(`The cached file ${path} is corrupt`, {
         code: 'ARTIFACT_CACHE_CORRUPT',
         category: 'failed',
-        hint: 'Run the same command again: the file was removed and is fetched anew. If this happens again, check the disk.',
+        hint: 'Run the same command again: the file was removed and will be fetched again. If this happens again, check the disk.',
       });
     },
   };

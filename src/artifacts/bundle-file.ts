@@ -136,11 +136,11 @@ async function readHead(path: string): Promise<{ contents: Contents; end: number
     };
     const first = await read(0, BLOCK);
     const size = Number.parseInt(first.toString('latin1', 124, 135), 8);
-    if (!Number.isInteger(size) || size > CONTENTS_LIMIT) throw bundleInvalid(path, 'it does not begin as a bundle does');
+    if (!Number.isInteger(size) || size > CONTENTS_LIMIT) throw bundleInvalid(path, 'it has no valid bundle header');
     const text = await read(BLOCK, padded(size));
     const content = bytesOf(text.subarray(0, size));
     if (!first.equals(header({ name: CONTENTS, mode: MODE, content })) || text.length !== padded(size) || text.subarray(size).some(Boolean))
-      throw bundleInvalid(path, 'it does not begin as a bundle does');
+      throw bundleInvalid(path, 'it has no valid bundle header');
     return { contents: parseContents(text.toString('utf8', 0, size), path), end: BLOCK + padded(size) };
   } catch (error) {
     throw codeOf(error) === 'EISDIR' ? unreadable(path, error) : error;
@@ -163,12 +163,12 @@ function parseContents(text: string, path: string): Contents {
 }
 
 export function bundleInvalid(path: string, evidence: string): SlipwayError {
-  return new SlipwayError(`${path} is not a whole bundle`, {
+  return new SlipwayError(`${path} is not a complete bundle`, {
     code: 'ARTIFACT_BUNDLE_INVALID',
     category: 'usage',
     where: { file: path },
     evidence,
-    hint: 'Copy it again, or make it anew with `slipway bundle create`.',
+    hint: 'Copy it again, or recreate it with `slipway bundle create`.',
   });
 }
 

@@ -100,7 +100,7 @@ export function requireInBundle({ artifacts }: Pick<Contents, 'artifacts'>, want
     code: 'ARTIFACT_NOT_IN_BUNDLE',
     category: 'refused',
     where: { file: path },
-    hint: 'Make the bundle anew with `slipway bundle create`, for this Kubernetes version and these architectures.',
+    hint: 'Recreate the bundle with `slipway bundle create`, for this Kubernetes version and these architectures.',
     evidence: `It lacks:\n${missing.map(words).join('\n')}\nIt has:\n${artifacts.map(words).join('\n')}`,
   });
 }
@@ -177,7 +177,7 @@ function unwritable(path: string, error: unknown): unknown {
     code: 'ARTIFACT_BUNDLE_UNWRITABLE',
     category: 'failed',
     where: { file: path },
-    hint: 'Make room or give yourself the right to write there, or name another file with -o.',
+    hint: 'Free disk space or fix the write permissions, or name another file with -o.',
     cause: error,
   });
 }

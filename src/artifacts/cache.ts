@@ -111,7 +111,7 @@ export async function closeToOthers(directory: string): Promise<void> {
       code: 'ARTIFACT_CACHE_UNSAFE',
       category: 'refused',
       where: { file: directory },
-      hint: 'Remove it: what is needed is fetched anew. Or point XDG_CACHE_HOME at a directory of your own.',
+      hint: 'Remove it: what is needed will be fetched again. Or point XDG_CACHE_HOME at a directory of your own.',
     });
   if (ours && (entry.mode & 0o077) !== 0)
     await chmod(directory, 0o700).catch((error: unknown) => {

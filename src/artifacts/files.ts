@@ -35,7 +35,7 @@ export function cacheError(directory: string, error: unknown): unknown {
   return new SlipwayError(`The cache ${directory} cannot be used: ${messageOf(error)}`, {
     code: 'ARTIFACT_CACHE_UNUSABLE',
     category: 'failed',
-    hint: 'Make room or give yourself the right to write there, or point XDG_CACHE_HOME at another directory.',
+    hint: 'Free disk space or fix the write permissions, or point XDG_CACHE_HOME at another directory.',
     cause: error,
   });
 }

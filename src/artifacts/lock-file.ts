@@ -19,7 +19,7 @@ export async function readLock(path: string): Promise<Lock> {
       code: 'ARTIFACT_LOCK_INVALID',
       category: 'usage',
       where: { file: path },
-      hint: 'Give yourself the right to read it, or restore it from version control.',
+      hint: 'Fix its read permissions, or restore it from version control.',
       cause,
     });
   });
@@ -39,7 +39,7 @@ export function parseLock(text: string, file: string): Lock {
       code: 'ARTIFACT_LOCK_INVALID',
       category: 'usage',
       where: { file, line, column: col },
-      hint: 'Restore it from version control, or delete it and write it anew with `slipway artifacts lock`.',
+      hint: 'Restore it from version control, or delete it and recreate it with `slipway artifacts lock`.',
     });
   };
   const [problem] = document.errors;
@@ -80,7 +80,7 @@ export async function writeLock(path: string, lock: Lock): Promise<boolean> {
       code: 'ARTIFACT_LOCK_UNWRITABLE',
       category: 'failed',
       where: { file: path },
-      hint: 'Make room or give yourself the right to write there, and run the same command again: what was fetched is kept.',
+      hint: 'Free disk space or fix the write permissions, and run the same command again: what was fetched is kept.',
       cause,
     });
   }
@@ -97,12 +97,12 @@ export function requireLocked(lock: Lock, artefacts: readonly Omit<Artefact, 'fi
     .filter((artefact) => !lockedIn(lock, artefact))
     .map(({ name, version, arch }) => `${name} ${version} (${arch})`);
   if (missing.length === 0) return;
-  throw new SlipwayError(`${lockPath} does not know ${andMore(missing, 1)}`, {
+  throw new SlipwayError(`${lockPath} has no entry for ${andMore(missing, 1)}`, {
     code: 'ARTIFACT_NOT_LOCKED',
     category: 'refused',
     where: { file: lockPath },
     evidence: missing.join('\n'),
-    hint: 'Take the cluster.lock along that `slipway bundle create` wrote. If there is none, and you know who made the bundle, `slipway artifacts lock` accepts what it has.',
+    hint: 'Use the cluster.lock that `slipway bundle create` wrote. If there is none, and you trust the source of the bundle, `slipway artifacts lock` accepts its contents.',
   });
 }
 
@@ -114,7 +114,7 @@ export function checkAgainstLock(lock: Lock, fetched: readonly LockedArtefact[],
     const differences = differencesOf(expected.files, got.files);
     if (differences.length === 0) return [];
     return [
-      new SlipwayError(`${got.name} ${got.version} (${got.arch}) from ${got.source} is not what ${lockPath} says`, {
+      new SlipwayError(`${got.name} ${got.version} (${got.arch}) from ${got.source} does not match ${lockPath}`, {
         code: 'ARTIFACT_LOCK_MISMATCH',
         category: 'refused',
         where: { file: lockPath },
@@ -122,7 +122,7 @@ export function checkAgainstLock(lock: Lock, fetched: readonly LockedArtefact[],
         hint:
           expected.source === got.source
             ? 'Find out why the bytes changed. If the new ones are right, run `slipway artifacts lock` and commit the result.'
-            : 'Another source or tool gives other bytes. To accept them, run `slipway artifacts lock` and commit the result.',
+            : 'Another source or tool produces different files. To accept them, run `slipway artifacts lock` and commit the result.',
       }),
     ];
   });
@@ -130,7 +130,7 @@ export function checkAgainstLock(lock: Lock, fetched: readonly LockedArtefact[],
   if (errors.length === 0) return;
   const { code, category, where, hint } = errors[0]!;
   const evidence = errors.map((error) => `${error.message}\n${error.evidence}`).join('\n');
-  throw new SlipwayErrors(`${errors.length} artefacts are not what ${lockPath} says`, { code, category, where, hint, evidence }, errors);
+  throw new SlipwayErrors(`${errors.length} artifacts do not match ${lockPath}`, { code, category, where, hint, evidence }, errors);
 }
 
 function differencesOf(expected: Readonly<Record<string, string>>, got: Readonly<Record<string, string>>): string[] {

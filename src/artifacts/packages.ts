@@ -138,11 +138,11 @@ function aptIn(root: string, { system, arch, signal }: PackagesRequest): Apt {
         category: 'failed',
         hint: 'Make the bundle on a Debian or Ubuntu machine, or without packages: --no-packages.',
       });
-    throw new SlipwayError(`The packages of ${system} (${arch}) cannot be had`, {
+    throw new SlipwayError(`The packages of ${system} (${arch}) cannot be downloaded`, {
       code: 'PACKAGES_UNAVAILABLE',
       category: 'failed',
       evidence: `${result.stderr}\n${result.stdout}`.trim().split('\n').slice(-15).join('\n'),
-      hint: 'See whether the package archive can be reached from here, or name another with --mirror; or leave packages out: --no-packages.',
+      hint: 'Check that the package archive is reachable, or specify another with --mirror; or skip packages: --no-packages.',
     });
   };
 }

@@ -98,8 +98,8 @@ function divided(choose: (wanted: Wanted) => Promise<Source>): Source {
 function orReleases(error: unknown): never {
   if (!isSlipwayError(error) || error.code !== 'ARTIFACT_TOOL_MISSING') throw error;
   throw reworded(error, {
-    message: `${error.message}, and cluster.lock is of builds from Go modules`,
-    hint: `${error.hint} Or change over to releases, which replaces the binaries on all hosts: SLIPWAY_ARTIFACTS_SOURCE=release slipway artifacts lock`,
+    message: `${error.message}, and cluster.lock records builds from Go modules`,
+    hint: `${error.hint} Or switch to releases, which replaces the binaries on all hosts: SLIPWAY_ARTIFACTS_SOURCE=release slipway artifacts lock`,
   });
 }
 

@@ -232,7 +232,7 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
     throw new SlipwayError(`${file} of ${locked.name} ${locked.version} is no longer in the cache ${cacheDirectory}`, {
       code: 'ARTIFACT_CACHE_CORRUPT',
       category: 'failed',
-      hint: 'Run the same command again: what is missing is fetched anew. If this happens again, check the disk.',
+      hint: 'Run the same command again: what is missing will be fetched again. If this happens again, check the disk.',
     });
   }
 
@@ -258,7 +258,7 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
         await closeToOthers(cacheDirectory);
         return await body(...args);
       } catch (error) {
-        if (isAbort(error)) throw new SlipwayError('Fetching artefacts was interrupted', { code: 'ABORTED', category: 'aborted' });
+        if (isAbort(error)) throw new SlipwayError('Fetching artifacts was interrupted', { code: 'ABORTED', category: 'aborted' });
         throw cacheError(cacheDirectory, error);
       }
     };

@@ -52,7 +52,7 @@ export async function unpack(archive: AsyncIterable<Uint8Array>, request: Unpack
     const real = await unlessMissing(realpath(path));
     if (real === undefined) throw new Error(`it has no ${member}`);
     const entry = await stat(real);
-    if (real !== path || !entry.isFile()) throw new Error(`${member} is no plain file`);
+    if (real !== path || !entry.isFile()) throw new Error(`${member} is not a regular file`);
     if (entry.size > limit) throw tooLarge(limit);
     files[name] = path;
   }

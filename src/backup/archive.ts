@@ -78,7 +78,7 @@ export async function writeBackup(path: string, contents: Contents): Promise<voi
       code: 'BACKUP_UNWRITABLE',
       category: 'failed',
       where: { file: path },
-      hint: 'Name another file with --output, or make room there.',
+      hint: 'Name another file with --output, or free disk space.',
       cause,
     });
   }
@@ -95,7 +95,7 @@ function asAnnounced(member: Member): Member {
         yield chunk;
       }
       if (hash.digest('hex') !== member.sha256)
-        throw new SlipwayError(`${member.name} arrived with other bytes than were sent`, {
+        throw new SlipwayError(`${member.name} was corrupted in transit`, {
           code: 'BACKUP_FAILED',
           category: 'failed',
           hint: 'run the command again',
@@ -138,7 +138,7 @@ async function readAll(source: Sealed, keys: Keys): Promise<Pick<Backup, 'manife
     if (name === SNAPSHOT) for await (const _ of part.content);
     else if (name === STATE_COPY) {
       const copy = await readCopy(`${source.path} (${name})`, await collected(part.content), keys);
-      if (copy.manifest.id !== manifest.id) throw damaged(source.path, `${name} is of another cluster`);
+      if (copy.manifest.id !== manifest.id) throw damaged(source.path, `${name} belongs to another cluster`);
       for (const [inner, bytes] of copy.files) files.set(inner, bytes);
     } else files.set(name, await collected(part.content));
   }
@@ -165,14 +165,14 @@ async function* parts(whole: Sealed, key: FileKey): AsyncGenerator<Part> {
   const { path } = whole;
   const source = reader(await decrypted(whole, key), path);
   const exactly = async (wanted: Buffer, what: string): Promise<void> => {
-    if (!(await source.bytes(wanted.length)).equals(wanted)) throw damaged(path, `${what} is not what it should be`);
+    if (!(await source.bytes(wanted.length)).equals(wanted)) throw damaged(path, `${what} is invalid`);
   };
   const manifest = await readManifest(source, path);
   for (const file of manifest.files) {
     const wanted = header({ name: file.name, mode: MODE, content: { size: file.size, read: bytesOf('').read } });
     // Programs that write tars differ in what follows, which says nothing of a plain file.
     if (!(await source.bytes(BLOCK)).subarray(0, CHECKSUM).equals(wanted.subarray(0, CHECKSUM)))
-      throw damaged(path, `the header of ${file.name} is not what it should be`);
+      throw damaged(path, `the header of ${file.name} is invalid`);
     const hash = createHash('sha256');
     yield {
       manifest,
@@ -182,19 +182,19 @@ async function* parts(whole: Sealed, key: FileKey): AsyncGenerator<Part> {
           hash.update(chunk);
           yield chunk;
         }
-        if (hash.digest('hex') !== file.sha256) throw damaged(path, `${file.name} has another digest than the manifest says`);
+        if (hash.digest('hex') !== file.sha256) throw damaged(path, `${file.name} does not match the digest in the manifest`);
       })(),
     };
     await exactly(Buffer.alloc(padded(file.size) - file.size), `the space after ${file.name}`);
   }
   await exactly(Buffer.alloc(2 * BLOCK), 'the end');
-  if (!(await source.ended())) throw damaged(path, 'something follows its end');
+  if (!(await source.ended())) throw damaged(path, 'it has trailing data');
 }
 
 async function readManifest(source: Reader, path: string): Promise<Manifest> {
   const first = await source.bytes(BLOCK);
   const size = Number.parseInt(first.toString('latin1', 124, 135), 8);
-  const foreign = (cause?: unknown): SlipwayError => damaged(path, 'it does not begin as a backup of Slipway does', cause);
+  const foreign = (cause?: unknown): SlipwayError => damaged(path, 'it has no valid Slipway backup header', cause);
   if (!first.toString('latin1').startsWith(`${MANIFEST}\0`) || !(size <= MANIFEST_LIMIT)) throw foreign();
   const text = (await source.bytes(padded(size))).toString('utf8', 0, size);
   let document: unknown;

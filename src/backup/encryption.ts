@@ -54,15 +54,15 @@ export async function unlock({ path, head }: Sealed, keys: Keys): Promise<FileKe
   try {
     return await decrypter.decryptHeader(new Uint8Array(head.subarray(0, head.indexOf('\n', last + 1) + 1)));
   } catch (cause) {
-    if (!/^no identity matched/.test(messageOf(cause))) throw damaged(path, 'it does not begin as a file of age does', cause);
+    if (!/^no identity matched/.test(messageOf(cause))) throw damaged(path, 'it has no valid age header', cause);
     throw new SlipwayError(`${'passphrase' in keys ? 'The passphrase does' : 'These keys do'} not open ${path}`, {
       code: 'BACKUP_KEY_WRONG',
       category: 'usage',
       where: { file: path },
       hint:
         'passphrase' in keys
-          ? 'It is the one that was typed when the backup was made, or was in SLIPWAY_BACKUP_PASSPHRASE then.'
-          : 'It takes the private key of one of those --recipient keys that the backup was made for.',
+          ? 'Use the passphrase that was entered, or set in SLIPWAY_BACKUP_PASSPHRASE, when the backup was created.'
+          : 'Use the private key for one of the --recipient keys that the backup was made for.',
       cause,
     });
   }
@@ -77,7 +77,7 @@ export async function decrypted({ path, read }: Sealed, key: FileKey): Promise<A
     return (await decrypter.decrypt(ReadableStream.from(bytes) as never)) as unknown as ReadableStream<Uint8Array>;
   } catch (cause) {
     bytes.destroy();
-    throw damaged(path, 'it does not begin as a file of age does', cause);
+    throw damaged(path, 'it has no valid age header', cause);
   }
 }
 
@@ -114,7 +114,7 @@ function accept(key: string, kind: 'public' | 'private', take: (key: string) => 
   try {
     take(key);
   } catch (cause) {
-    throw new SlipwayError(kind === 'public' ? `${key} is no public key of age` : 'this is no private key of age', {
+    throw new SlipwayError(kind === 'public' ? `${key} is not an age public key` : 'this is not an age private key', {
       code: 'BACKUP_KEY_INVALID',
       category: 'usage',
       hint: 'age-keygen makes a pair: the public key begins with age1, the private one with AGE-SECRET-KEY-1.',

@@ -28,7 +28,7 @@ export async function openCipher(path: string, { keyFile, passphrase }: { keyFil
       code: 'STATE_PASSPHRASE_WRONG',
       category: 'usage',
       where: { file: path },
-      hint: 'It is the one that slipway state encrypt was given. No host was asked for anything.',
+      hint: 'Use the passphrase given to slipway state encrypt. No host was contacted.',
     });
   });
   return cipherWith(identity.toString().trim());

@@ -107,7 +107,7 @@ async function authorityCertificate(
 export async function signer(pair: AuthorityPair): Promise<Signer> {
   try {
     const certificate = new X509Certificate(pair.certificatePem);
-    if (!certificate.checkPrivateKey(createPrivateKey(pair.keyPem))) throw new Error('the key is not the one of the certificate');
+    if (!certificate.checkPrivateKey(createPrivateKey(pair.keyPem))) throw new Error('the key does not match the certificate');
     const x509 = await loadX509();
     const parsed = new x509.X509Certificate(pair.certificatePem);
     return {
@@ -123,7 +123,7 @@ export async function signer(pair: AuthorityPair): Promise<Signer> {
       notAfter: Date.parse(certificate.validTo),
     };
   } catch (cause) {
-    throw new SlipwayError(`The ${pair.name} authority cannot be used`, {
+    throw new SlipwayError(`The ${pair.name} CA cannot be used`, {
       code: 'AUTHORITY_DAMAGED',
       category: 'failed',
       cause,

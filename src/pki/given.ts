@@ -46,12 +46,12 @@ export async function givenAuthority(name: Authority, files: GivenFiles, now: nu
   await refuseNoAuthority(name, certificate, now);
   const key = files.key === undefined ? undefined : read('the key', () => createPrivateKey(files.key!));
   if (key && !certificate.checkPrivateKey(key))
-    throw unfit(name, 'the key is not the one of the certificate', 'give the key that belongs to it');
+    throw unfit(name, 'the key does not match the certificate', 'give the key that belongs to it');
   if (!key && name === 'kubelet-client')
     throw unfit(
       name,
-      'the control planes need its key: they renew what kubelets show to the API by themselves',
-      'give the key with --key, or leave this authority to Slipway',
+      'the control planes need its key: they renew kubelet client certificates automatically',
+      'give the key with --key, or let Slipway manage this CA',
     );
   const anchor = [certificate, ...others].find(
     (one) => hasSameKey(one, certificate) && one.subject === certificate.subject && isSelfSigned(one),
@@ -59,8 +59,8 @@ export async function givenAuthority(name: Authority, files: GivenFiles, now: nu
   if (!key && !anchor && name === 'kubernetes')
     throw unfit(
       name,
-      'it is not self-signed: HAProxy on the nodes, and programs with OpenSSL in pods, do not trust it by itself',
-      'add a certificate of the same key and name that it has signed itself to --chain. The root of your company is no way out: hosts would let in whoever has any certificate below it',
+      'it is not self-signed: HAProxy on the nodes, and programs with OpenSSL in pods, do not trust it on its own',
+      'add a self-signed certificate with the same key and name to --chain. Do not use your company root CA instead: hosts would accept any certificate issued under it',
     );
   return {
     ca: { name: commonNameOf(certificate), sha256: fingerprintOf(certificate) },
@@ -122,22 +122,22 @@ async function refuseNoAuthority(name: Authority, certificate: X509Certificate, 
   const another = 'have your company issue another one for this cluster';
   const keyUsages = parsed.getExtension(x509.KeyUsagesExtension)?.usages;
   if (keyUsages !== undefined && (keyUsages & x509.KeyUsageFlags.keyCertSign) === 0)
-    refuse('it must not sign certificates (key usage)', another);
-  if (!certificate.ca) refuse('it is no authority (CA:FALSE)', 'give the certificate of an authority, such as an intermediate one');
+    refuse('it is not allowed to sign certificates (key usage)', another);
+  if (!certificate.ca) refuse('it is not a CA (CA:FALSE)', 'give the certificate of a CA, such as an intermediate CA');
   const purposes = parsed.getExtension(x509.ExtendedKeyUsageExtension)?.usages.map(String);
   const missing = [x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth].filter((one) => purposes?.includes(one) === false);
   if (missing.length > 0 && !purposes!.includes(ANY_PURPOSE))
-    refuse('it must not sign for both servers and clients (extended key usage)', another);
+    refuse('it is not allowed to sign for both servers and clients (extended key usage)', another);
   if (parsed.getExtension(NAME_CONSTRAINTS) !== null)
-    refuse('it may only sign for some names (name constraints), and those of a cluster are its own', another);
+    refuse('it may only sign for some names (name constraints), but a cluster uses its own names', another);
   if (algorithmOf(certificate.publicKey) === undefined)
     refuse(
       `its key is ${keyWords(certificate.publicKey)}`,
-      'daemons and clients of a cluster all take RSA from 2048 bits, and the curves P-256, P-384 and P-521',
+      'daemons and clients of a cluster all accept RSA from 2048 bits, and the curves P-256, P-384 and P-521',
     );
   if (Date.parse(certificate.validFrom) > now)
-    refuse(`it is not valid before ${certificate.validFrom}`, 'look at the clock of this machine');
-  if (endOf(certificate) <= now) refuse(`it has ended on ${certificate.validTo}`, another);
+    refuse(`it is not valid before ${certificate.validFrom}`, 'check the clock of this machine');
+  if (endOf(certificate) <= now) refuse(`it expired on ${certificate.validTo}`, another);
 }
 
 const ANY_PURPOSE = '2.5.29.37.0';
@@ -158,14 +158,14 @@ async function chainOf(name: Authority, first: X509Certificate, others: readonly
     if (issuer === undefined)
       throw unfit(
         name,
-        `the chain does not lead to a root: who signed ${commonNameOf(last)} is missing`,
+        `the chain does not lead to a root: the issuer of ${commonNameOf(last)} is missing`,
         'add that certificate to --chain',
       );
     const below = new x509.X509Certificate(issuer.raw).getExtension(x509.BasicConstraintsExtension)?.pathLength ?? Infinity;
     if (below < chain.length)
       throw unfit(
         name,
-        `${commonNameOf(issuer)} allows fewer authorities below itself (path length ${below})`,
+        `${commonNameOf(issuer)} allows too few subordinate CAs (path length ${below})`,
         'have your company issue another one for this cluster',
       );
     chain.push(issuer);
@@ -182,10 +182,10 @@ function read<T>(what: string, parse: () => T): T {
       code: 'CA_UNFIT',
       category: 'usage',
       cause,
-      hint: 'PEM files are read, keys without a passphrase: openssl pkey -in FILE writes one without',
+      hint: 'use PEM files and a key without a passphrase: openssl pkey -in FILE removes the passphrase',
     });
   }
 }
 
 export const unfit = (name: Authority, what: string, hint: string): SlipwayError =>
-  new SlipwayError(`the ${name} authority cannot be this one: ${what}`, { code: 'CA_UNFIT', category: 'usage', hint });
+  new SlipwayError(`cannot use this certificate as the ${name} CA: ${what}`, { code: 'CA_UNFIT', category: 'usage', hint });

@@ -27,10 +27,10 @@ export async function issueCertificate(
 ): Promise<IssuedPair> {
   assertUsable(spec, authority);
   if (authority.notAfter <= options.now) {
-    throw new SlipwayError(`The ${authority.name} authority expired on ${new Date(authority.notAfter).toISOString()}`, {
+    throw new SlipwayError(`The ${authority.name} CA expired on ${new Date(authority.notAfter).toISOString()}`, {
       code: 'AUTHORITY_EXPIRED',
       category: 'refused',
-      hint: `check the clock of this machine first; then slipway certs rotate-ca ${authority.name} makes a new one, or slipway certs use-ca ${authority.name} takes one of your company`,
+      hint: `check the clock of this machine first; then slipway certs rotate-ca ${authority.name} makes a new one, or slipway certs use-ca ${authority.name} installs one from your company`,
     });
   }
   const x509 = await loadX509();
@@ -82,16 +82,16 @@ export async function contentOf(spec: CertificateSpec): Promise<{ subject: Name;
 
 function assertUsable(spec: CertificateSpec, authority: Signer): void {
   const problem = (() => {
-    if (spec.authority !== authority.name) return `is for the ${spec.authority} authority, not ${authority.name}`;
+    if (spec.authority !== authority.name) return `is for the ${spec.authority} CA, not ${authority.name}`;
     if (spec.commonName === '') return 'has no common name';
     if (spec.usages.length === 0) return 'has no usage';
     if (spec.usages.includes('server') && spec.dnsNames.length + spec.ipAddresses.length === 0) return 'is for a server and names no host';
     const address = spec.ipAddresses.find((value) => isIP(value) === 0);
-    if (address !== undefined) return `has an address that is none: ${address}`;
+    if (address !== undefined) return `has an invalid address: ${address}`;
     const name = spec.dnsNames.find(
       (value) => !/^(\*\.)?[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?(\.[a-z0-9_]([a-z0-9_-]*[a-z0-9_])?)*$/i.test(value),
     );
-    if (name !== undefined) return `has a DNS name that is none: ${name}`;
+    if (name !== undefined) return `has an invalid DNS name: ${name}`;
     const days = lifetimeOf(spec) ?? LONGEST_DAYS;
     if (!(days > 0) || days > LONGEST_DAYS) return `is valid for ${days} days`;
     return undefined;

@@ -185,11 +185,11 @@ function marksOf({ server, 'certificate-authority-data': data }: Fields): unknow
 const isListOfEntries = (list: unknown): list is YAMLSeq<YAMLMap> => isSeq(list) && list.items.every(isMap);
 
 function notKubeconfig(file: string, cause: unknown): SlipwayError {
-  return new SlipwayError(`${file} is there, and is no kubeconfig`, {
+  return new SlipwayError(`${file} exists and is not a kubeconfig`, {
     code: 'KUBECONFIG_INVALID',
     category: 'usage',
     where: { file },
-    hint: 'mend it, or name another file with --out',
+    hint: 'fix it, or name another file with --out',
     cause,
   });
 }

@@ -54,11 +54,11 @@ export async function answersIn(
     // Those of authorities above it may be in the same file.
     const certificate = certificatesIn(text).find((one) => indexOf(one) !== -1);
     const request = certificate && asked[indexOf(certificate)]!;
-    const complaint = request ? await complaintOf(certificate, { ...request, now }) : 'has no certificate that was asked for';
+    const complaint = request ? await complaintOf(certificate, { ...request, now }) : 'contains no requested certificate';
     if (complaint !== undefined) refused.push(unfitCertificate(file, request?.key, complaint));
     else answers.set(request!.key, certificate!);
   }
-  if (refused.length > 0) throw gatherErrors(refused, `${refused.length} files are not what was asked for; none was taken`);
+  if (refused.length > 0) throw gatherErrors(refused, `${refused.length} files do not match the requests; none was imported`);
   return answers;
 }
 
@@ -72,22 +72,22 @@ async function complaintOf(
   const parsed = new x509.X509Certificate(certificate.raw);
   const signer = new X509Certificate(signerPem);
   if (!certificate.checkIssued(signer) || !certificate.verify(signer.publicKey))
-    return `was signed by ${certificate.issuer.replaceAll('\n', ', ')}, which is not the authority`;
-  if (certificate.ca) return 'is an authority';
+    return `was signed by ${certificate.issuer.replaceAll('\n', ', ')}, which is not the expected CA`;
+  if (certificate.ca) return 'is a CA certificate';
   for (const [field, words] of [
     ['CN', 'common name'],
     ['O', 'organizations'],
   ] as const) {
     const [asked, got] = [request, parsed].map(({ subjectName }) => subjectName.getField(field).toSorted().join(', ')) as [string, string];
     // Who somebody is, and may do, stands there: more is as wrong as less.
-    if (asked !== got) return `has other ${words} than asked for (${got || 'none'} instead of ${asked || 'none'})`;
+    if (asked !== got) return `has different ${words} than requested (${got || 'none'} instead of ${asked || 'none'})`;
   }
   const missing = namesIn(request).filter((name) => !namesIn(parsed).includes(name));
-  if (missing.length > 0) return `lacks names that were asked for (${missing.join(', ')})`;
+  if (missing.length > 0) return `lacks requested names (${missing.join(', ')})`;
   const usages = usagesIn(parsed);
-  if (usagesIn(request).some((usage) => !usages.includes(usage))) return 'is not for what was asked for (extended key usage)';
+  if (usagesIn(request).some((usage) => !usages.includes(usage))) return 'lacks a requested usage (extended key usage)';
   if (Date.parse(certificate.validFrom) > now) return `is not valid before ${certificate.validFrom}`;
-  if (Date.parse(certificate.validTo) <= now) return `has ended on ${certificate.validTo}`;
+  if (Date.parse(certificate.validTo) <= now) return `expired on ${certificate.validTo}`;
   return undefined;
 
   function extension<T extends Extension>(

@@ -90,7 +90,7 @@ export async function examine(directory: string, inventory: Inventory, cipher?: 
     if ((mode & 0o077) !== 0) open.push(`${path} (${mode.toString(8)})`);
   }
   if (open.length === 0) return [];
-  return [`Others on this machine can get at keys of the cluster: ${open.join(', ')}. Close them: chmod -R go= ${directory}`];
+  return [`Others on this machine can access keys of the cluster: ${open.join(', ')}. Restrict access: chmod -R go= ${directory}`];
 }
 
 /** Authorities and secrets, by their names in the directory. */
@@ -165,11 +165,11 @@ export async function bringBackState(
     // What the cluster stands on has directories of its own. All else goes on changing.
     const other = [...files.keys()].find((name) => /^(authorities|secrets)\//.test(name) && there.get(name) !== sha256Of(files.get(name)!));
     if (other === undefined) return 'there';
-    throw new SlipwayError(`${directory} has other keys than the backup (${other})`, {
+    throw new SlipwayError(`${directory} has different keys than the backup (${other})`, {
       code: 'STATE_OF_ANOTHER_CLUSTER',
       category: 'refused',
       where: { file: directory },
-      hint: 'If the cluster of the backup is the one that you want, move this directory to another place: it comes back from the backup.',
+      hint: 'If the cluster of the backup is the one that you want, move this directory elsewhere: it will be restored from the backup.',
     });
   }
   const fresh = `${directory}.restored`;
@@ -201,7 +201,7 @@ export async function readChecked(path: string, digest: string, cipher?: Cipher)
     if (!cipher && (await isThere(`${path}${SEALED}`))) throw changedMeanwhile(path);
     throw damaged(`${path} is missing`, path, error);
   });
-  if (sha256Of(bytes) !== digest) throw damaged(`${path} is not what was written`, path);
+  if (sha256Of(bytes) !== digest) throw damaged(`${path} was modified or corrupted`, path);
   if (keys.test(path)) hide(bytes.toString());
   return bytes;
 }
@@ -212,7 +212,7 @@ async function readSealed(path: string, cipher: Cipher): Promise<Buffer | undefi
   return (
     bytes &&
     cipher.open(bytes).catch((error: unknown) => {
-      throw damaged(`${name} is not what was written`, name, error);
+      throw damaged(`${name} was modified or corrupted`, name, error);
     })
   );
 }

@@ -343,7 +343,7 @@ export async function openState(directory: string, options: StateOptions): Promi
   async function refuseShared(name: Authority, { certificate }: GivenAuthority): Promise<void> {
     for (const other of authorities.filter((each) => each !== name && inventory.authorities[each]))
       if (certificatesIn(await acceptedCertificates(other)).some((one) => hasSameKey(one, certificate)))
-        throw unfit(name, `it signs for the ${other} authority already`, 'give each of them an authority with a key of its own');
+        throw unfit(name, `it is already used as the ${other} CA`, 'use a separate CA with its own key for each');
   }
 
   async function requestText(key: string, { generation, requestSha256 }: Requested): Promise<string> {

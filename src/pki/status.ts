@@ -66,11 +66,11 @@ export function answerTo(
 /** Who cannot sign it here says what to do, whether or not a plan has told it before. `names`: HOST/NAME; `early`: what `certs requests` has to be told. */
 export const unsigned = (names: readonly string[], early: readonly string[] = []): SlipwayError =>
   new SlipwayError(
-    `${names.length === 1 ? 'a certificate' : `${names.length} certificates`} must be signed where the authority has its key: ${names.slice(0, 5).join(', ')}${names.length > 5 ? ', ...' : ''}`,
+    `${names.length === 1 ? 'a certificate' : `${names.length} certificates`} must be signed where the CA key is kept: ${names.slice(0, 5).join(', ')}${names.length > 5 ? ', ...' : ''}`,
     {
       code: 'CERTIFICATES_UNSIGNED',
       category: 'refused',
-      hint: `${['slipway certs requests', ...early].join(' ')} writes the requests; slipway certs import FILE... takes what was signed; then run this again`,
+      hint: `${['slipway certs requests', ...early].join(' ')} writes the requests; slipway certs import FILE... imports the signed certificates; then run this again`,
     },
   );
 

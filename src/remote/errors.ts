@@ -14,7 +14,7 @@ export function connectionLost(host: string, cause?: unknown): SlipwayError {
   return remoteError(host, 'REMOTE_CONNECTION_LOST', {
     message: `the connection to ${host} was lost${why}`,
     cause,
-    hint: 'What was under way there may or may not have finished. Run the same command again: it looks at the host first.',
+    hint: 'The operation in progress may or may not have finished. Run the same command again: it checks the host first.',
   });
 }
 

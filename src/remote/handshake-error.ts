@@ -7,7 +7,7 @@ import type { Target } from './target.ts';
 const LOCAL_NETWORK = 'macOS says the same to a terminal that is not allowed the Local Network (System Settings, Privacy & Security).';
 
 const networkHints: Record<string, string> = {
-  ECONNREFUSED: 'Nothing listens there: check the port, and that sshd runs.',
+  ECONNREFUSED: 'Nothing is listening there: check the port, and that sshd runs.',
   EHOSTUNREACH: `No route to the host: check the address, and that the host is up.${process.platform === 'darwin' ? ` ${LOCAL_NETWORK}` : ''}`,
   ENETUNREACH: 'This machine has no route to that network.',
   ENOTFOUND: 'The name does not resolve: check its spelling, or use an IP address.',
@@ -82,14 +82,14 @@ function authRefused(target: Target, auth: Authentication | undefined, cause: un
   }
   const offered = auth === undefined || auth.offered.length === 0 ? 'no key was offered' : `offered: ${auth.offered.join(', ')}`;
   if (auth?.withheld() === true) {
-    return passwordWithheld(target.name, { message: `${login} refused the login (${offered}), and is sent no password`, cause });
+    return passwordWithheld(target.name, { message: `${login} refused the login (${offered}), and no password was sent`, cause });
   }
   const password = auth?.passwordTried() === true && auth.unanswered().length === 0 ? '; the password was refused' : '';
   const asked =
     auth
       ?.unanswered()
       // What follows "Password:" would be hidden as one.
-      .map((prompt) => `; nobody could answer "${prompt.replace(/:$/, '')}"`)
+      .map((prompt) => `; could not answer the prompt "${prompt.replace(/:$/, '')}"`)
       .join('') ?? '';
   const accepted = auth !== undefined && auth.accepted().length > 0 ? `; the server accepts: ${auth.accepted().join(', ')}` : '';
   const hungUp = isTooMany(cause) ? '; it hung up: Too many authentication failures' : '';

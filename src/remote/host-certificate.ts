@@ -49,7 +49,7 @@ function certificateIn(data: Buffer): HostCertificate {
   const fields = reader(data);
   const type = fields.text();
   const keyFields = type.startsWith('ssh-ed25519') ? 1 : 2;
-  if (!type.endsWith(suffix)) throw new RangeError(`${type} is no certificate`);
+  if (!type.endsWith(suffix)) throw new RangeError(`${type} is not a certificate`);
   fields.string(); // a nonce
   const key = Buffer.concat([string(type.slice(0, -suffix.length)), ...Array.from({ length: keyFields }, () => string(fields.string()))]);
   fields.number(8); // serial
@@ -73,7 +73,7 @@ function certificateIn(data: Buffer): HostCertificate {
       if (seconds < from) return `it is not valid before ${date(from)}`;
       if (seconds >= until) return `it was valid until ${date(until)}`;
       if (principals.length > 0 && !principals.includes(name)) return `it is for ${principals.join(', ')}, not for ${name}`;
-      if (critical.length > 0) return 'it has conditions that are not known here';
+      if (critical.length > 0) return 'it has unsupported critical options';
       return undefined;
     },
   };

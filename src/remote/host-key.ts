@@ -85,9 +85,9 @@ async function certified(
   if (read === undefined) return { vouched: [], problem: "the host's certificate cannot be read" };
   const { key, authority, problem } = read;
   const entry = authorities.find((one) => Buffer.from(one.key, 'base64').equals(authority));
-  if (entry === undefined) return { vouched: [], problem: `the host's certificate is from another one (${fingerprint(authority)})` };
+  if (entry === undefined) return { vouched: [], problem: `the host's certificate is from another CA (${fingerprint(authority)})` };
   const reason = problem(knownAs(target).address.toLowerCase(), new Date());
-  if (reason !== undefined) return { vouched: [], problem: `the host's certificate is no good: ${reason}` };
+  if (reason !== undefined) return { vouched: [], problem: `the host's certificate is invalid: ${reason}` };
   await refuseRevoked(target, [authority, data]);
   return { vouched: [{ ...entry, marker: '', type: keyType(key), key: key.toString('base64') }] };
 }
@@ -144,10 +144,10 @@ function changed(target: Target, entry: KnownHost, presented: { type: string; pr
   const known = `${entry.type} ${fingerprint(Buffer.from(entry.key, 'base64'))}`;
   const name = knownName(target);
   return remoteError(target.name, 'HOST_KEY_CHANGED', {
-    message: `the host key of ${called(target.name, name)} has changed: known is ${known}, presented was ${presented.type} ${presented.print}`,
+    message: `the host key of ${called(target.name, name)} has changed: expected ${known}, got ${presented.type} ${presented.print}`,
     where: { host: target.name, file: entry.file, line: entry.line },
     hint:
-      'Somebody may be answering in its place; nothing was sent to it. If the host was installed anew, compare the fingerprint on its ' +
+      'Another machine may be impersonating it; nothing was sent to it. If the host was reinstalled, compare the fingerprint on its ' +
       `console, then: ssh-keygen -R ${quote(name)} -f ${quote(entry.file)}`,
   });
 }
@@ -157,7 +157,7 @@ function unknown(target: Target, question: HostKeyQuestion, problem: string | un
   const renamed = target.hostKeyAlias === undefined ? '' : ` | awk -v name=${quote(question.address)} '!/^#/ { $1 = name; print }'`;
   return remoteError(target.name, 'HOST_KEY_UNKNOWN', {
     message: `the host key of ${called(target.name, question.address)} is not known: ${question.type} ${question.fingerprint}`,
-    evidence: problem && `known_hosts has an authority for it, and ${problem}`,
+    evidence: problem && `known_hosts has a CA for it, but ${problem}`,
     hint:
       `Compare the fingerprint with the host's own (ssh-keygen -lf /etc/ssh/ssh_host_*_key.pub on its console), then record it: ` +
       `ssh-keyscan ${port}${quote(target.address)}${renamed} >> ${target.knownHosts[0] === undefined ? '~/.ssh/known_hosts' : quote(target.knownHosts[0])}`,

@@ -137,7 +137,7 @@ function listed(
   agent.getStream = (use) => {
     const stream = createConnection({ path: socket, timeout: patienceMs, ...(signal && { signal }) });
     stream.once('timeout', () => {
-      warn(`the SSH agent at ${socket} did not answer within ${patienceMs / 1000} s, and is passed over`);
+      warn(`the SSH agent at ${socket} did not answer within ${patienceMs / 1000} s, and was skipped`);
       stream.destroy();
     });
     use(null, stream);

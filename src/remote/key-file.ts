@@ -83,7 +83,7 @@ async function decrypt(path: string, text: string, { target, asker }: KeyFileCon
   const passphrase = await asker.secret({ kind: 'passphrase', subject: path, host: target.name });
   if (passphrase === undefined) {
     throw remoteError(target.name, 'KEY_PASSPHRASE_NEEDED', {
-      message: `${path} is encrypted, and nobody can be asked for its passphrase`,
+      message: `${path} is encrypted, and Slipway cannot prompt for its passphrase`,
       where: { host: target.name, file: path },
       hint: `Add the key to an agent first: ssh-add ${path}`,
     });

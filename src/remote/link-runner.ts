@@ -122,7 +122,7 @@ export async function createLinkRunner(link: Link, context: LinkRunnerOptions): 
       {
         ms: silentMs,
         since: () => shell.lastActive(),
-        what: `nothing was heard from a script on ${host}, and nothing taken by it, for ${silentMs / 1000} s`,
+        what: `a script on ${host} produced no output and read no input for ${silentMs / 1000} s`,
       },
     ]);
     try {
@@ -133,7 +133,7 @@ export async function createLinkRunner(link: Link, context: LinkRunnerOptions): 
       if (link.lost() === undefined) {
         const ended = await endGroup(shell, rights);
         shell.abandon();
-        const rest = ended ? 'its processes were ended' : 'its processes may still be running';
+        const rest = ended ? 'its processes were terminated' : 'its processes may still be running';
         debug(`script given up after ${elapsed()}: ${rest}`);
         throw exceeded.explain(error, rest);
       }
@@ -253,7 +253,7 @@ function givenUp(host: string, message: string): SlipwayError {
   return remoteError(host, 'REMOTE_TIMEOUT', {
     message,
     category: 'failed',
-    hint: 'See on the host what it waits for (load, disk, the lock of the package manager), then run the same command again.',
+    hint: 'Check on the host what it is waiting for (load, disk, the lock of the package manager), then run the same command again.',
   });
 }
 

@@ -65,6 +65,6 @@ export function verdictOf(error: unknown): Verdict {
 function notSent({ kind, subject, host }: SecretQuestion, why: string): SlipwayError {
   return remoteError(host, kind === 'sudo-password' ? 'SUDO_PASSWORD_WRONG' : 'AUTH_REFUSED', {
     message: `${subject} was not sent the ${kind.replace('-', ' ')}, since ${why}`,
-    hint: 'Check the password. It is not tried again, for hosts may lock the account.',
+    hint: 'Check the password. It is not tried again, because hosts may lock the account.',
   });
 }

@@ -179,7 +179,7 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
   feed().catch((error: unknown) =>
     failHere(
       remoteError(host, 'REMOTE_INPUT_FAILED', {
-        message: `what was to be sent to ${host} could not be read: ${messageOf(error)}`,
+        message: `the data to send to ${host} could not be read: ${messageOf(error)}`,
         category: 'failed',
         cause: error,
       }),
@@ -213,7 +213,7 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
         sink.once('error', (error) =>
           failHere(
             remoteError(host, 'REMOTE_OUTPUT_FAILED', {
-              message: `what ${host} sent could not be written: ${messageOf(error)}`,
+              message: `the data received from ${host} could not be written: ${messageOf(error)}`,
               category: 'failed',
               cause: error,
             }),
@@ -243,9 +243,9 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
 
 function tooMuchOutput(host: string, { bytes, lines }: OutputLimit): SlipwayError {
   return remoteError(host, 'REMOTE_OUTPUT_EXCESSIVE', {
-    message: `a script on ${host} printed more than ${bytes >> 20} MiB or ${lines} lines and was given up`,
+    message: `a script on ${host} printed more than ${bytes >> 20} MiB or ${lines} lines and was aborted`,
     category: 'failed',
-    hint: 'No script of ours prints so much. See on the host which of its commands does, or who has replaced it, before you go on with this host.',
+    hint: 'No Slipway script prints this much. Check which command on the host does, and whether it was replaced, before you continue with this host.',
   });
 }
 

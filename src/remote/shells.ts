@@ -170,20 +170,20 @@ export function createShells(link: Link, stats: RunnerStats): Shells {
 function sessionClosed(host: string): SlipwayError {
   return remoteError(host, 'REMOTE_CONNECTION_LOST', {
     message: `sshd on ${host} closed a session before its script had ended`,
-    hint: 'ChannelTimeout of sshd does that to a script that prints nothing for a while: see "sshd -T | grep -i channeltimeout" on the host, raise it to an hour or take it out, and reload sshd. Then run the same command again: it looks at the host first.',
+    hint: 'ChannelTimeout of sshd does that to a script that prints nothing for a while: see "sshd -T | grep -i channeltimeout" on the host, raise it to an hour or take it out, and reload sshd. Then run the same command again: it checks the host first.',
   });
 }
 
 function tooFewSessions(host: string, allowed: number): SlipwayError {
   return remoteError(host, 'REMOTE_SESSION_REFUSED', {
-    message: `${host} opens ${allowed} ${allowed === 1 ? 'session' : 'sessions'} on a connection, and one more is needed`,
+    message: `${host} allows ${allowed} ${allowed === 1 ? 'session' : 'sessions'} on a connection, and one more is needed`,
     hint: `Set MaxSessions to at least ${allowed + 1} in /etc/ssh/sshd_config on the host (10 is its default) and reload sshd.`,
   });
 }
 
 function sessionRefused(host: string, cause: unknown): SlipwayError {
   return remoteError(host, 'REMOTE_SESSION_REFUSED', {
-    message: `${host} opens no session: ${messageOf(cause)}`,
+    message: `${host} refused to open a session: ${messageOf(cause)}`,
     cause,
     hint: 'Check MaxSessions, ForceCommand and the limits (ulimit, PAM) of the user on the host.',
   });

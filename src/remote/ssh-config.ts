@@ -84,7 +84,7 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
   if (jumps.length === 0 && (one('proxycommand') ?? 'none') !== 'none') {
     throw configError('SSH_CONFIG_UNSUPPORTED', fields, {
       message: `ssh_config sets a ProxyCommand for ${fields.address}, which cannot be used here`,
-      hint: 'Name the host in between as ssh.jump, or use ProxyJump in ssh_config.',
+      hint: 'Set the jump host as ssh.jump, or use ProxyJump in ssh_config.',
     });
   }
   const withKeys = wantsKeys(one);
@@ -146,8 +146,8 @@ function algorithmsOf(fields: TargetFields, setting: (key: string) => string | u
   const useless = lists.find(({ names }) => names.length === 0);
   if (useless !== undefined) {
     throw configError('SSH_CONFIG_UNSUPPORTED', fields, {
-      message: `ssh_config sets ${useless.setting} for ${fields.address} to ${useless.value}, of which Slipway has none`,
-      hint: `Add one that it has for this host, such as ${usualAlgorithms[useless.list].slice(0, 3).join(', ')}.`,
+      message: `ssh_config sets ${useless.setting} for ${fields.address} to ${useless.value}, none of which Slipway supports`,
+      hint: `Add a supported one for this host, such as ${usualAlgorithms[useless.list].slice(0, 3).join(', ')}.`,
     });
   }
   return Object.fromEntries(lists.map(({ list, names }) => [list, names]));
@@ -161,7 +161,7 @@ async function resolveJumps(
 ): Promise<Target[]> {
   if (depth + jumps.length > longestChain) {
     throw configError('SSH_CONFIG_UNSUPPORTED', fields, {
-      message: `the jump hosts of ${fields.address} lead in a circle`,
+      message: `the jump hosts of ${fields.address} form a loop`,
       hint: 'See ProxyJump in ssh_config.',
     });
   }

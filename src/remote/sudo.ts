@@ -17,7 +17,7 @@ const refusals: readonly Refusal[] = [
   {
     pattern: /must have a tty|no tty present.*requiretty|a terminal is required to run/i,
     code: 'SUDO_REQUIRES_TTY',
-    message: (login) => `sudo on the host wants a terminal for ${login} (requiretty)`,
+    message: (login) => `sudo on the host requires a terminal for ${login} (requiretty)`,
     hint: (login) => `Add to /etc/sudoers with visudo: Defaults:${login.split('@')[0]} !requiretty`,
   },
   {
@@ -53,7 +53,7 @@ const refusals: readonly Refusal[] = [
   {
     pattern: /a password is required|authentication is required|a terminal is required to (read|authenticate)|no askpass|no tty present/i,
     code: 'SUDO_PASSWORD_NEEDED',
-    message: (login) => `sudo wants a password for ${login}, and nobody can be asked for it`,
+    message: (login) => `sudo requires a password for ${login}, and Slipway cannot prompt for it`,
     hint: () => 'Run the command in a terminal, or allow NOPASSWD for this user in sudoers.',
   },
 ];
@@ -75,7 +75,7 @@ export function refusedError(target: Target, { code, text, sudo }: { code: numbe
     });
   }
   return remoteError(target.name, 'LOGIN_SHELL_REFUSED', {
-    message: `${login} logged in, but the host did not run our command (exit code ${code})`,
+    message: `${login} logged in, but the host did not run the command (exit code ${code})`,
     evidence: text,
     hint: `Check the user's login shell and that no forced command is set: ssh ${target.user}@${target.address} true`,
   });
@@ -101,7 +101,7 @@ export async function findRights(target: Target, asker: Asker, greet: (rights: R
     if (!isSlipwayError(error) || error.code !== 'SUDO_PASSWORD_NEEDED') throw error;
     if (target.hostKeys === 'off') {
       throw passwordWithheld(target.name, {
-        message: `sudo wants a password for ${target.user}@${target.name}, and is sent none`,
+        message: `sudo requires a password for ${target.user}@${target.name}, and none was sent`,
         cause: error,
       });
     }

@@ -80,7 +80,7 @@ export async function requireStaticLibraries(
     throw new SlipwayError(`The static C library lib${library} for ${cc} is not installed`, {
       code: 'ARTIFACT_TOOL_MISSING',
       category: 'failed',
-      hint: `Install ${library === 'c' ? 'libc6-dev (glibc-static on Red Hat systems)' : `lib${library}-dev (lib${library}-static on Red Hat systems)`} on this machine, or take the artefacts from a release or a mirror.`,
+      hint: `Install ${library === 'c' ? 'libc6-dev (glibc-static on Red Hat systems)' : `lib${library}-dev (lib${library}-static on Red Hat systems)`} on this machine, or get the artifacts from a release or a mirror.`,
       evidence: tail(result.stderr),
     });
   }
@@ -111,7 +111,7 @@ export function goTooOld(needed: string, have?: string): SlipwayError {
   return new SlipwayError(`Go ${needed} or newer is needed${have ? `, this machine has ${have}` : ''}`, {
     code: 'ARTIFACT_GO_TOO_OLD',
     category: 'failed',
-    hint: `Install Go ${needed} or newer on this machine, or take the artefacts from a release or a mirror.`,
+    hint: `Install Go ${needed} or newer on this machine, or get the artifacts from a release or a mirror.`,
   });
 }
 
@@ -122,7 +122,7 @@ function toolMissing(program: string, detail: string): SlipwayError {
     category: 'failed',
     hint:
       program === 'go'
-        ? 'Install Go (https://go.dev/dl), or take the artefacts from a release or a mirror.'
+        ? 'Install Go (https://go.dev/dl), or get the artifacts from a release or a mirror.'
         : 'Install gcc and libc6-dev (with the -cross packages for another architecture).',
     evidence: detail,
   });

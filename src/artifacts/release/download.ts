@@ -44,11 +44,11 @@ export function otherBytes(
   what: string,
   { sha256, saidBy, got }: Pick<DownloadRequest, 'sha256' | 'saidBy'> & { got: string },
 ): SlipwayError {
-  return new SlipwayError(`${what} is not what ${saidBy} says`, {
+  return new SlipwayError(`${what} does not match ${saidBy}`, {
     code: 'ARTIFACT_CHECKSUM_MISMATCH',
     category: 'failed',
     evidence: `expected ${sha256}, got ${got}`,
-    hint: 'Run the same command again. If it happens again, something between here and there alters downloads: do not use them.',
+    hint: 'Run the same command again. If it happens again, something on the network path alters downloads: do not use them.',
   });
 }
 
@@ -110,7 +110,7 @@ async function receive(request: DownloadRequest, part: string): Promise<void> {
 }
 
 function tooLarge(url: string): SlipwayError {
-  return new SlipwayError(`${url} is larger than anything that is needed`, {
+  return new SlipwayError(`${url} exceeds the download size limit`, {
     code: 'ARTIFACT_DOWNLOAD_INVALID',
     category: 'failed',
     evidence: `it has more than ${SIZE_LIMIT} bytes`,

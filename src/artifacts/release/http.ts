@@ -94,13 +94,13 @@ export function statusError(address: string, { status, headers, body }: Reply): 
   });
 }
 
-const LOGIN = 'A mirror that wants a login gets it from `user` beside its URL and from SLIPWAY_MIRROR_PASSWORD.';
+const LOGIN = 'If the mirror requires a login, set `user` next to its URL, and SLIPWAY_MIRROR_PASSWORD.';
 
 /** Hints by status. A bucket that may not be listed answers 403 for what it does not have. */
 const REFUSALS: Readonly<Record<number, string>> = {
   401: LOGIN,
   403: `Check that no proxy forbids the site, and that the version exists there. ${LOGIN}`,
-  407: 'The proxy wants a login: write it as http://USER:PASSWORD@HOST:PORT.',
+  407: 'The proxy requires a login: write it as http://USER:PASSWORD@HOST:PORT.',
 };
 
 /** https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api#exceeding-the-rate-limit */
@@ -131,7 +131,7 @@ export function unreachable(url: URL, why: string, cause?: unknown): SlipwayErro
     code: 'ARTIFACT_SOURCE_UNREACHABLE',
     category: 'unreachable',
     hint: UNTRUSTED.test(codeOf(cause) ?? '')
-      ? 'If a proxy or a mirror of yours has an authority of its own, set NODE_EXTRA_CA_CERTS to a PEM file with its certificate.'
+      ? 'If your proxy or mirror uses a private CA, set NODE_EXTRA_CA_CERTS to a PEM file with its certificate.'
       : 'Check the network and HTTPS_PROXY; or set spec.artifacts.source to a mirror, a bundle, or go. Run the same command again: what was received is kept.',
     // A proxy's URL may have its password in it.
     evidence: `${url.origin}${url.pathname}${url.search}`,

@@ -30,7 +30,7 @@ async function checksumOf({ url, checksum }: Download, options: PublishedOptions
 }
 
 export function unusable(url: string, evidence: string): SlipwayError {
-  return new SlipwayError(`${url} is not what it should be`, {
+  return new SlipwayError(`${url} has unexpected content`, {
     code: 'ARTIFACT_DOWNLOAD_INVALID',
     category: 'failed',
     evidence,

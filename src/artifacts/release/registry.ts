@@ -50,7 +50,7 @@ export async function pull(request: PullRequest): Promise<Bytes> {
   if (request.expected && ![sha256, indexSha256].includes(request.expected.sha256))
     throw otherBytes(request.reference, { ...request.expected, got: sha256 });
   const parsed = manifestSchema.safeParse(value);
-  if (!parsed.success) throw invalid(request.reference, `its manifest is not one: ${parsed.error.issues[0]!.message}`);
+  if (!parsed.success) throw invalid(request.reference, `its manifest is invalid: ${parsed.error.issues[0]!.message}`);
   const { config, layers, mediaType = MANIFEST[0]! } = parsed.data;
 
   await mkdir(request.directory, { recursive: true });
@@ -108,7 +108,7 @@ export async function manifestOf(request: ImageRequest): Promise<Manifest> {
       return readText(new URL(url), reply);
     }, request);
     const sha256 = sha256Of(text);
-    if (name.startsWith('sha256:') && `sha256:${sha256}` !== name) throw invalid(request.reference, `${name} has other bytes`);
+    if (name.startsWith('sha256:') && `sha256:${sha256}` !== name) throw invalid(request.reference, `${name} does not match its digest`);
     try {
       return { text, sha256, value: JSON.parse(text), headers };
     } catch {
@@ -134,7 +134,7 @@ async function token(challenge: string, { registry, headers, environment, signal
   const parameters = new Map([...challenge.matchAll(/\b(\w+)="([^"]*)"/g)].map(([, name, value]) => [name!, value!]));
   const realm = parameters.get('realm');
   parameters.delete('realm');
-  if (!realm) throw invalid(challenge, 'the registry asks for a login that is not known here');
+  if (!realm) throw invalid(challenge, 'the registry requires an unsupported authentication method');
   const url = new URL(realm);
   for (const [name, value] of parameters) url.searchParams.set(name, value);
   const login = url.origin === registry.origin ? headers : undefined;

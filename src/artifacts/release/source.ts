@@ -56,7 +56,7 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
     verifySignatures && place.kind === 'download' ? place.signature : undefined;
   const expectedOf = (wanted: Wanted): Expected | undefined => {
     const sha256 = digests[digestKey(wanted.artefact)];
-    return sha256 === undefined ? ofLock(wanted) : { sha256, saidBy: 'the catalogue of this Slipway' };
+    return sha256 === undefined ? ofLock(wanted) : { sha256, saidBy: 'the Slipway catalog' };
   };
 
   return {
@@ -80,7 +80,7 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
             const expected = expectedOf({ artefact, locked });
             const files = await fetchOne(artefact, expected, { options: { ...options, signal }, onBytes });
             await options.deliver({ artefact, source: sourceOf(artefact), files });
-            clock.finished(artefact, expected ? undefined : 'nobody but its site vouches for it');
+            clock.finished(artefact, expected ? undefined : 'not independently verified');
           }).catch((error: unknown) => {
             const first = !signal.aborted;
             failed.abort();
@@ -162,7 +162,7 @@ function ofLock({ artefact, locked }: Wanted): Expected | undefined {
 function loginOf({ mirror, user, password }: ReleaseOptions): Record<string, string> | undefined {
   if (user === undefined) return undefined;
   if (password) return { authorization: basicLogin(user, password) };
-  throw new SlipwayError(`SLIPWAY_MIRROR_PASSWORD is not set, and ${mirror} is to be asked as ${user}`, {
+  throw new SlipwayError(`SLIPWAY_MIRROR_PASSWORD is not set, and ${mirror} is configured with the user ${user}`, {
     code: 'ENVIRONMENT_INVALID',
     category: 'usage',
     hint: 'Set it to the password or the token of that user.',
