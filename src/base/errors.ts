@@ -88,7 +88,7 @@ export function bug(message: string, cause?: unknown): SlipwayError {
     code: 'BUG',
     category: 'bug',
     cause,
-    hint: 'This is a mistake in Slipway itself: please report it with the log file.',
+    hint: 'This is a bug in Slipway: please report it with the log file.',
   });
 }
 
@@ -96,24 +96,24 @@ export function bug(message: string, cause?: unknown): SlipwayError {
 const refusals: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
   EADDRINUSE: 'the port is in use',
-  EAI_AGAIN: 'the name server does not answer',
+  EAI_AGAIN: 'the name server does not respond',
   ECONNREFUSED: 'the connection was refused',
-  ECONNRESET: 'the other side ended the connection',
-  EDQUOT: 'the quota of the disk is used up',
-  EHOSTUNREACH: 'there is no way to the host',
+  ECONNRESET: 'the other side closed the connection',
+  EDQUOT: 'the disk quota is exceeded',
+  EHOSTUNREACH: 'there is no route to the host',
   EISDIR: 'it is a directory',
-  ELOOP: 'its links lead in a circle',
+  ELOOP: 'its symbolic links form a loop',
   EMFILE: 'too many files are open',
   ENAMETOOLONG: 'its name is too long',
-  ENETUNREACH: 'there is no way to that network',
-  ENOENT: 'it is not there',
+  ENETUNREACH: 'the network is unreachable',
+  ENOENT: 'it does not exist',
   ENOSPC: 'no space is left on the disk',
-  ENOTDIR: 'a part of its path is no directory',
+  ENOTDIR: 'a part of its path is not a directory',
   ENOTFOUND: 'the name is not known',
   EPERM: 'the system does not permit it',
-  EPIPE: 'the other side ended the connection',
+  EPIPE: 'the other side closed the connection',
   EROFS: 'the file system is read-only',
-  ETIMEDOUT: 'no answer came in time',
+  ETIMEDOUT: 'the operation timed out',
 };
 
 /** Something that the system refused, as Node throws it. */

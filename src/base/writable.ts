@@ -37,5 +37,5 @@ export async function tryWriting(path: string): Promise<void> {
 }
 
 function noFile(entry: Stats): Error {
-  return new Error(`it is ${entry.isDirectory() ? 'a directory' : entry.isSymbolicLink() ? 'a link' : 'no ordinary file'}`);
+  return new Error(`it is ${entry.isDirectory() ? 'a directory' : entry.isSymbolicLink() ? 'a link' : 'not a regular file'}`);
 }

@@ -86,7 +86,7 @@ function explainYaml(code: string, message: string): { message: string; hint?: s
         hint: 'Remove the line --- and what follows, or put it in a file of its own.',
       };
     case 'DUPLICATE_KEY':
-      return { message: 'this key stands twice in the same mapping', hint: 'Keep one of them.' };
+      return { message: 'this key appears twice in the same mapping', hint: 'Keep one of them.' };
     case 'TAB_AS_INDENT':
       return { message: 'a tab is used for indentation, which YAML does not allow', hint: 'Indent with spaces.' };
     default:

@@ -39,10 +39,10 @@ export function removeHosts(text: string, names: readonly string[]): string {
   const stays = (_: unknown, index: number): boolean => !leaving.has(index);
   const expected = hosts.filter(stays);
   if (expected.length === 0) {
-    throw new SlipwayError(`The cluster file has no host but ${names.join(', ')}`, {
+    throw new SlipwayError(`The cluster file has no hosts other than ${names.join(', ')}`, {
       code: 'LAST_HOST',
       category: 'usage',
-      hint: 'slipway reset gives all hosts back.',
+      hint: 'slipway reset uninstalls from all hosts.',
     });
   }
   const last = hosts.findLastIndex(stays);
@@ -147,7 +147,7 @@ function notEditable(cause?: unknown): SlipwayError {
   return new SlipwayError('The cluster file cannot be changed here without risk to the rest of it', {
     code: 'CLUSTER_FILE_NOT_EDITABLE',
     category: 'usage',
-    hint: 'Where an alias (*name) refers to what is to change, write out what it means. Else change the file by hand; slipway validate checks it.',
+    hint: 'If an alias (*name) refers to the value being changed, replace the alias with its value. Otherwise edit the file by hand; slipway validate checks it.',
     cause,
   });
 }

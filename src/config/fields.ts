@@ -152,7 +152,7 @@ export const cidr = text(
     if (v.includes(',')) return { complaint: 'is more than one network; dual-stack clusters are not supported' };
     if (parseNetwork(v) === undefined) return { complaint: 'is not an IPv4 network', suggestion: 'address/prefix, such as 10.244.0.0/16' };
     const network = networkOf(v);
-    if (network !== v) return { complaint: 'has address bits behind its prefix', suggestion: network };
+    if (network !== v) return { complaint: 'has host bits set', suggestion: network };
     const range = rangeOf(v.split('/')[0]!);
     if (range === 'loopback' || range === 'multicast' || range === 'linkLocal' || range === 'unspecified' || range === 'broadcast') {
       return { complaint: `lies in a range that is reserved (${range === 'linkLocal' ? 'link-local' : range})` };
@@ -228,14 +228,14 @@ export const url = text(
     }
     if (!['http:', 'https:'].includes(parsed.protocol)) return { complaint: 'is not an http or https URL' };
     if (parsed.username !== '' || parsed.password !== '')
-      return { complaint: 'has a user name or password in it, which everybody who sees this file could read', instead: 'the URL' };
+      return { complaint: 'has a user name or password in it, which anyone who sees this file could read', instead: 'the URL' };
     return undefined;
   },
   { pattern: '^https?://' },
 );
 
 /** RFC 7617, 2: a colon ends the user. */
-export const login = text((v) => (/^[^:\p{Cc}]+$/u.test(v) ? undefined : { complaint: 'is not a user alone', instead: 'the login' }));
+export const login = text((v) => (/^[^:\p{Cc}]+$/u.test(v) ? undefined : { complaint: 'is not a plain user name', instead: 'the login' }));
 
 export const certificateName = text((v) => {
   if (isIPv6(v)) return IPV6;
@@ -252,7 +252,7 @@ export const flagName = text((v) => {
 export const flagValue = z
   .union([
     // A line break would become another line of the unit file.
-    text((v) => (/[\n\r\0]/.test(v) ? { complaint: 'has a line break, which a flag cannot carry' } : undefined)),
+    text((v) => (/[\n\r\0]/.test(v) ? { complaint: 'has a line break, which a flag cannot contain' } : undefined)),
     z.number(),
     z.boolean(),
   ])
@@ -262,7 +262,7 @@ export const flagValue = z
 export const calendar = text(
   (v) => {
     if (/^[\w*:,./~ +-]+$/.test(v) && v.trim() !== '') return undefined;
-    return { complaint: 'is not a time as systemd writes it', suggestion: 'such as daily, 04:30 or Mon..Fri 22:00' };
+    return { complaint: 'is not a systemd calendar expression', suggestion: 'such as daily, 04:30 or Mon..Fri 22:00' };
   },
   { examples: ['04:30'] },
 );
@@ -273,7 +273,7 @@ export const recipient = text(
     if (/^AGE-SECRET-KEY-/i.test(v))
       return { complaint: 'is a private key: make a new pair, and write the public key here', instead: 'this' };
     if (v.startsWith('age1') && bech32.decodeUnsafe(v, false)?.prefix === 'age') return undefined;
-    return { complaint: 'is not a public key of age', suggestion: 'the line that age-keygen prints: it begins with age1' };
+    return { complaint: 'is not an age public key', suggestion: 'the line that age-keygen prints: it begins with age1' };
   },
   { pattern: '^age1[0-9a-z]+$' },
 );

@@ -20,12 +20,12 @@ export function flagProblems({ components }: Pick<Cluster, 'components'>, printe
     const gates = (known.unknownGates ?? []).map((gate) => ({
       path: ['spec', 'components', component, 'args', 'feature-gates'],
       message: `${component} ${known.version} has no feature gate ${gate}`,
-      hint: 'Leave it out: a gate goes when what it stood for is always on, or was given up.',
+      hint: 'Remove it: a gate is removed once its feature is always on or has been dropped.',
     }));
     const locked = (known.lockedGates ?? []).map((gate) => ({
       path: ['spec', 'components', component, 'args', 'feature-gates'],
       message: `${component} ${known.version} has locked the feature gate ${gate}, and would not start with this value`,
-      hint: 'Leave it out: in this version it cannot be switched any more.',
+      hint: 'Remove it: it can no longer be changed in this version.',
     }));
     const flags = Object.keys(args)
       .filter((flag) => !known.names.includes(flag))

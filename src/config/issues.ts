@@ -89,7 +89,7 @@ function explain(issue: Issue, context: Context): Guess[] {
 type Words = Pick<Problem, 'message' | 'hint'>;
 
 const TYPE_NAMES: Readonly<Record<string, string>> = {
-  string: 'a text',
+  string: 'a string',
   number: 'a number',
   int: 'a whole number',
   boolean: 'true or false',
@@ -100,7 +100,7 @@ const TYPE_NAMES: Readonly<Record<string, string>> = {
 
 function explainUnquoted(written: string, example: string | undefined): Words {
   const hint = example === undefined ? `Put it in quotes: "${written}".` : `Write it in full, such as ${example}.`;
-  return { message: `${written} is not a text`, hint };
+  return { message: `${written} is not a string`, hint };
 }
 
 function explainType(expected: string, value: unknown, path: Path): Words {

@@ -114,7 +114,7 @@ function readDocuments(files: readonly ManifestFile[]): ReadDocument[][] {
         if (before)
           faults.push({
             where,
-            message: `${nameOf(entry.object)} stands in ${before.file}:${before.line} already`,
+            message: `${nameOf(entry.object)} is already defined in ${before.file}:${before.line}`,
             hint: 'Keep one of the two.',
           });
         else enforceLimit('objects', first.set(key, where).size, () => where);
@@ -298,7 +298,7 @@ function mistypedIn({ value, path }: Placed, document: Document.Parsed): { messa
   const nodeAt = (keys: string[]): unknown => nodeIn(document, [...path, ...keys]);
   const fault = (keys: string[], wanted: string, hint: string) => {
     const node = nodeAt(keys);
-    return { message: `${keys.join('.')} of the Secret is no ${wanted}`, hint, offset: isNode(node) ? node.range?.[0] : undefined };
+    return { message: `${keys.join('.')} of the Secret is not a ${wanted}`, hint, offset: isNode(node) ? node.range?.[0] : undefined };
   };
   return ['data', 'stringData'].flatMap((field) => {
     const entries = valueAt(value, [field]) ?? {};
@@ -306,7 +306,7 @@ function mistypedIn({ value, path }: Placed, document: Document.Parsed): { messa
     return Object.entries(entries)
       .filter(([, entry]) => !isText(entry))
       .slice(0, MAX_FAULTS)
-      .map(([key]) => fault([field, key], 'text', 'Put it in quotes.'));
+      .map(([key]) => fault([field, key], 'string', 'Put it in quotes.'));
   });
 }
 
@@ -315,7 +315,7 @@ const isText = (value: unknown): boolean => value === null || typeof value === '
 function identify(value: unknown, where: Where): Fault | Found {
   const fault = (message: string, hint?: string): Fault => ({ where, message, ...(hint === undefined ? {} : { hint }) });
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    return fault(`${typeof value === 'object' ? show(value) : 'a single value'} is no Kubernetes object`);
+    return fault(`${typeof value === 'object' ? show(value) : 'a single value'} is not a Kubernetes object`);
   const text = (...path: string[]): string | undefined => {
     const field = valueAt(value, path);
     return typeof field === 'string' && field !== '' ? field : undefined;
@@ -330,10 +330,10 @@ function identify(value: unknown, where: Where): Fault | Found {
     return fault(
       `the ${kind} has no metadata.name`,
       generated
-        ? 'generateName makes another object each time: give it a name of its own.'
+        ? 'generateName creates a new object each time: give it a fixed name.'
         : written === undefined || written === null
           ? 'Give it a name: an object without one cannot be found again.'
-          : `Put it in quotes: YAML reads ${show(written)}, which is no text.`,
+          : `Put it in quotes: YAML reads ${show(written)}, which is not a string.`,
     );
   }
   const { apiVersion: _, kind: __, metadata, ...fields } = value as Record<string, unknown>;

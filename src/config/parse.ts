@@ -131,7 +131,7 @@ function foreignFile(value: unknown): Problem[] {
         path: ['apiVersion'],
         message: newer
           ? `${show(apiVersion)} is not known to this version of Slipway, which reads ${API_VERSION}`
-          : `${show(apiVersion)} is not a cluster file of Slipway, which reads ${API_VERSION}`,
+          : `${show(apiVersion)} is not a Slipway cluster file; Slipway reads ${API_VERSION}`,
         hint: newer ? 'Use the version of Slipway that the file was written for.' : 'slipway init writes a new one.',
       },
     ];

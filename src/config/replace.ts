@@ -16,7 +16,7 @@ export async function writeClusterFile(path: string, text: string): Promise<void
       code: 'CLUSTER_FILE_OUTDATED',
       category: 'failed',
       where: { file: path },
-      hint: 'The hosts are as the run has made them: give yourself the right to write there, and run the same command again.',
+      hint: 'The changes to the hosts remain in place: get write permission for that path, and run the same command again.',
       cause: error,
     });
   }
@@ -45,6 +45,6 @@ const notCreated = (path: string, cause: unknown): SlipwayError =>
     code: 'CLUSTER_FILE_UNWRITABLE',
     category: 'usage',
     where: { file: path },
-    hint: 'No host was changed: give yourself the right to write there, or name another cluster file.',
+    hint: 'No host was changed: get write permission for that path, or name another cluster file.',
     cause,
   });

@@ -5,7 +5,7 @@ import type { Complaint } from './syntax.ts';
 /** Why no node can be called that: by such a name clients find the API and the Services, and a node's certificate would do for them too. */
 export function reservedNameComplaint(name: string, { clusterDomain }: Pick<Cluster['network'], 'clusterDomain'>): Complaint {
   if (name === 'operator') return 'is what Slipway calls the machine that it runs on';
-  if (/^localhost(\.|$)/.test(name)) return 'means every host itself';
+  if (/^localhost(\.|$)/.test(name)) return 'is the loopback name of every host';
   if (/^kubernetes(\.default)?$/.test(name)) return 'is the name of the Kubernetes API in the cluster';
   if (/(^|\.)svc$/.test(name) || `.${name}`.endsWith(`.${clusterDomain}`)) return 'is a name that Services have in the cluster';
   return undefined;
@@ -13,7 +13,7 @@ export function reservedNameComplaint(name: string, { clusterDomain }: Pick<Clus
 
 /** Why no node can have that address. */
 export function reservedAddressComplaint(address: string, { podCidr, serviceCidr }: Cluster['network']): Complaint {
-  if (contains(serviceCidr, address)) return `lies in serviceCidr, ${serviceCidr}`;
-  if (contains(podCidr, address)) return `lies in podCidr, ${podCidr}`;
+  if (contains(serviceCidr, address)) return `is inside serviceCidr, ${serviceCidr}`;
+  if (contains(podCidr, address)) return `is inside podCidr, ${podCidr}`;
   return undefined;
 }

@@ -41,7 +41,7 @@ export function labelKeyComplaint(text: string): Complaint {
     const complaint = domainComplaint(parts[0]!);
     if (complaint !== undefined) return `has a prefix that ${complaint}`;
   }
-  if (name === '') return parts.length === 2 ? 'has no name behind the slash' : 'is empty';
+  if (name === '') return parts.length === 2 ? 'has no name after the slash' : 'is empty';
   if (name.length > 63) return `has a name of ${name.length} characters; at most 63 are allowed`;
   if (!/^[A-Za-z0-9]([\w.-]*[A-Za-z0-9])?$/.test(name))
     return 'must begin and end with a letter or digit, with only letters, digits, dashes, underscores and dots between';
@@ -89,8 +89,8 @@ export function parseTaint(text: string): { key: string; value: string; effect: 
 
 /** What Corefiles of older clusters have, and with which the CoreDNS of the catalogue does not start: by its release notes, https://coredns.io/tags/release/ */
 const removedFromCoredns = [
-  { found: /^\s*proxy\s/m, what: 'the plugin proxy', since: '1.5.0', suggestion: 'forward in its place' },
-  { found: /^\s*federation\s/m, what: 'the plugin federation', since: '1.7.0', suggestion: 'it without' },
+  { found: /^\s*proxy\s/m, what: 'the plugin proxy', since: '1.5.0', suggestion: 'forward instead' },
+  { found: /^\s*federation\s/m, what: 'the plugin federation', since: '1.7.0', suggestion: 'it without that plugin' },
   { found: inKubernetes('upstream'), what: 'upstream in kubernetes', since: '1.7.0', suggestion: 'it without that line' },
   { found: inKubernetes('resyncperiod'), what: 'resyncperiod in kubernetes', since: '1.7.0', suggestion: 'it without that line' },
   { found: inKubernetes('transfer'), what: 'transfer in kubernetes', since: '1.8.0', suggestion: 'transfer { to ADDRESS } beside it' },
@@ -108,17 +108,17 @@ export function corefileComplaint(text: string): { complaint: string; suggestion
   // Long runs of white space would make the patterns below quadratic.
   const lines = withoutComments(text).replaceAll(/\s+/g, (space) => (space.includes('\n') ? '\n' : ' '));
   if (!lines.includes('{')) return { complaint: 'has no server block', suggestion: 'the whole text, or { file: PATH }' };
-  if (lines.split('{').length !== lines.split('}').length) return { complaint: 'has a brace without its other half' };
+  if (lines.split('{').length !== lines.split('}').length) return { complaint: 'has an unmatched brace' };
   if (!/:1053\b[^\n]*\{/.test(lines))
     return {
-      complaint: 'has no server block on port 1053, where the Service sends what pods ask',
+      complaint: 'has no server block on port 1053, where the Service sends DNS queries',
       suggestion: 'the block as .:1053 { ... }',
     };
   const removed = removedFromCoredns.find(({ found }) => found.test(lines));
   if (removed) return { complaint: `has ${removed.what}, which CoreDNS ${removed.since} has removed`, suggestion: removed.suggestion };
   const unasked = unaskedBlock(lines);
   if (unasked !== undefined)
-    return { complaint: `has the server block ${unasked} on port 53, where no question arrives`, suggestion: 'its zones with :1053' };
+    return { complaint: `has the server block ${unasked} on port 53, which receives no queries`, suggestion: 'its zones with :1053' };
   return probedInCoredns.map((probed) => probeComplaint(lines, probed)).find((found) => found !== undefined);
 }
 
@@ -133,8 +133,8 @@ function probeComplaint(lines: string, { plugin, port }: { plugin: string; port:
   const ports = [...lines.matchAll(line)].map(([, given = port]) => given);
   if (ports.includes(port)) return undefined;
   return ports.length === 0
-    ? { complaint: `has no plugin ${plugin}, which the kubelet asks whether the pod is well`, suggestion: `a line with ${plugin}` }
-    : { complaint: `has ${plugin} on port ${ports[0]!}, and the kubelet asks on ${port}`, suggestion: `${plugin} :${port}` };
+    ? { complaint: `has no plugin ${plugin}, which the kubelet uses to probe the pod`, suggestion: `a line with ${plugin}` }
+    : { complaint: `has ${plugin} on port ${ports[0]!}, but the kubelet probes port ${port}`, suggestion: `${plugin} :${port}` };
 }
 
 /** The first server block with nothing but plain DNS on port 53, which a zone without a port means too; unless CoreDNS forwards to itself there. */

@@ -4,7 +4,7 @@ import type { Rule } from './rule.ts';
 
 const mount = (path: string): string => `Mount the disk at ${path}, or a directory of it (mount --bind), before the host is installed.`;
 const field = (name: string): string => `Write it as spec.network.${name}.`;
-const MEMBERS = 'Remove it: the members of etcd and their names follow from spec.hosts.';
+const MEMBERS = 'Remove it: etcd members and their names are derived from spec.hosts.';
 
 /** By component and flag, with what to do instead: sandboxes, backups, reset and other daemons count on what Slipway gives these. */
 const TAKEN: Readonly<Record<string, Readonly<Record<string, string>>>> = {
@@ -38,7 +38,7 @@ const takenFlags: Rule = {
         .map(([flag, hint]) => ({
           path: ['spec', 'components', component, 'args', flag],
           atKey: true,
-          message: `${component} cannot be given --${flag}: other parts of the cluster would not follow`,
+          message: `${component} cannot be given --${flag}: other components would not use the new value`,
           hint,
         })),
     ),
@@ -64,7 +64,7 @@ const listeningFlags: Rule = {
         if (value === undefined || allowed.includes(value)) return [];
         return {
           path: ['spec', 'components', component, 'args', flag],
-          message: `with --${flag}=${value}, ${component} would not listen where Slipway looks for it`,
+          message: `with --${flag}=${value}, ${component} would not listen where Slipway expects it`,
           hint: `Remove it, or write ${allowed.join(' or ')}.`,
         };
       }),
@@ -81,7 +81,7 @@ const auditLogPath: Rule = {
     return [
       {
         path: ['spec', 'components', 'kube-apiserver', 'args', 'audit-log-path'],
-        message: `kube-apiserver may write nowhere but in ${LOGS}, and would not start`,
+        message: `kube-apiserver can write only to ${LOGS}, and would not start`,
         hint: 'Name a file there, or "-" for the journal. Another disk can be mounted there.',
       },
     ];
@@ -98,8 +98,8 @@ const etcdPrefix: Rule = {
       {
         path: ['spec', 'components', 'kube-apiserver', 'args', 'etcd-prefix'],
         message:
-          'Slipway looks for objects in etcd under /registry alone: verification would fail, and a new encryption key would lose all Secrets',
-        hint: 'Remove it. Where a cluster was installed with it, reset that before the next apply: its objects do not move.',
+          'Slipway reads etcd objects only under /registry: verification would fail, and a new encryption key would lose all Secrets',
+        hint: 'Remove it. If a cluster was installed with it, reset the cluster before the next apply: its objects are not migrated.',
       },
     ];
   },
@@ -117,8 +117,8 @@ const evictionSignals: Rule = {
     return [
       {
         path: ['spec', 'components', 'kubelet', 'args', 'eviction-hard'],
-        message: `this takes the place of all the kubelet's own thresholds: none is left for ${off.join(', ')}`,
-        hint: 'Name these too, with <0% where one is to be off.',
+        message: `this replaces all of the kubelet's default thresholds: none is left for ${off.join(', ')}`,
+        hint: 'List these too; use <0% to disable one.',
         warning: 'EVICTION_PARTIAL',
       },
     ];

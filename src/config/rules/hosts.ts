@@ -32,7 +32,7 @@ const ownNames: Rule = {
       const complaint = named ? reservedNameComplaint(name, network) : undefined;
       return complaint === undefined
         ? []
-        : [{ path: ['spec', 'hosts', i, 'name'], message: `"${name}" ${complaint}`, hint: 'Give the host a name of its own.' }];
+        : [{ path: ['spec', 'hosts', i, 'name'], message: `"${name}" ${complaint}`, hint: 'Give the host a different name.' }];
     }),
 };
 
@@ -66,7 +66,7 @@ const sharedAddressNeedsName: Rule = {
         : [
             {
               path: ['spec', 'hosts', i, 'address'],
-              message: `several hosts are behind ${host.address}, and this one has no name to tell it by`,
+              message: `several hosts are behind ${host.address}, and this one has no name to identify it`,
               hint: 'Add the name that it reports itself (hostname).',
             },
           ],
@@ -86,9 +86,9 @@ const uniqueClusterAddresses: Rule = {
       if (privateAddress === undefined) {
         return {
           path: ['spec', 'hosts', host, 'address'],
-          message: `${address} is also the address of another host, and nodes need addresses of their own`,
+          message: `${address} is also the address of another host, and nodes need unique addresses`,
           also: ['spec', 'hosts', first],
-          hint: 'Give each of them the address that it has among the nodes: privateAddress.',
+          hint: 'Give each of them its address on the node network: privateAddress.',
         };
       }
       return {
@@ -118,7 +118,7 @@ const loopbackNeedsPrivate: Rule = {
             {
               path: ['spec', 'hosts', i, 'address'],
               message: `${host.address} is a loopback address: SSH may use it, other nodes cannot`,
-              hint: 'Add the address that the host has among the nodes: privateAddress.',
+              hint: 'Add the address of the host on the node network: privateAddress.',
             },
           ]
         : [],
@@ -130,7 +130,7 @@ const hostKeysChecked: Rule = {
   check: (_cluster, file) => {
     const problem = (path: Problem['path']): Problem => ({
       path,
-      message: 'off means that anybody on the way to the host can take its place, and will be given its secrets',
+      message: 'off means that an attacker on the network path can impersonate the host and receive its secrets',
       hint: 'Use strict or accept-new.',
       warning: 'HOST_KEYS_OFF',
     });
@@ -152,7 +152,7 @@ const becomeFitsUser: Rule = {
       return [
         {
           path: isShared ? ['spec', 'ssh', 'become'] : ['spec', 'hosts', i, 'ssh'],
-          message: `${host.ssh.user} logs in and becomes nobody else, but installing needs root`,
+          message: `${host.ssh.user} logs in without privilege escalation, but installing needs root`,
           hint: 'Write become: sudo, or user: root.',
           warning: 'NOT_ROOT',
         },

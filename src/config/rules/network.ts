@@ -28,8 +28,8 @@ const serviceSize: Rule = {
     if (prefix >= 12 && prefix <= 24) return [];
     const why =
       prefix < 12
-        ? 'the API server takes no service network larger than /12'
-        : 'a service network smaller than /24 soon has no address left';
+        ? 'the API server accepts no service network larger than /12'
+        : 'a service network smaller than /24 soon runs out of addresses';
     return [
       {
         path: at('serviceCidr'),
@@ -50,7 +50,7 @@ const nodesApart: Rule = {
         .map((other) => ({
           path: at('nodeCidrs', i),
           message: `${cidr} overlaps ${other.field}, ${other.cidr}`,
-          hint: `Choose another ${other.field}; packets to these nodes would go astray.`,
+          hint: `Choose another ${other.field}; packets to these nodes would be misrouted.`,
         })),
     ),
 };
@@ -66,8 +66,8 @@ const hostsApart: Rule = {
           .filter((other) => contains(other.cidr, address))
           .map((other) => ({
             path: ['spec', 'hosts', i, field],
-            message: `${address} lies in ${other.field}, ${other.cidr}`,
-            hint: `Choose another ${other.field}; packets to this host would go astray.`,
+            message: `${address} is inside ${other.field}, ${other.cidr}`,
+            hint: `Choose another ${other.field}; packets to this host would be misrouted.`,
           }));
       }),
     ),
@@ -86,10 +86,10 @@ const hostsInNodeCidrs: Rule = {
       return [
         {
           path: ['spec', 'hosts', i, host.privateAddress === undefined ? 'address' : 'privateAddress'],
-          message: `${address} is in none of nodeCidrs (${andMore(nodeCidrs, 10)}), so firewalls would not let it in`,
+          message: `${address} is in none of nodeCidrs (${andMore(nodeCidrs, 10)}), so firewalls would block it`,
           hint:
             host.privateAddress === undefined
-              ? 'Add its network to nodeCidrs, or a privateAddress that lies in them.'
+              ? 'Add its network to nodeCidrs, or a privateAddress inside one of them.'
               : 'Add its network to nodeCidrs.',
         },
       ];
@@ -148,7 +148,7 @@ const capacity: Rule = {
       return [
         {
           path,
-          message: `/${size} is too small a part of ${network.podCidr}: at most 16 bits may lie between them`,
+          message: `/${size} is too small a part of ${network.podCidr}: the prefix lengths may differ by at most 16`,
           hint: `Use ${prefix + 16} or less.`,
         },
       ];
@@ -157,8 +157,8 @@ const capacity: Rule = {
     const room = nodeCapacity(network);
     const wider = Math.max(8, prefix - Math.ceil(Math.log2((nodes + 1) / 2 ** (size - prefix))) - 1);
     const hint = `podCidr cannot be changed later: use a larger one, such as ${nthAddress(`${network.podCidr.split('/')[0]!}/${wider}`, 0)}/${wider}.`;
-    const where = network.flannel.store === 'etcd' ? ' where flannel keeps its leases in etcd' : '';
-    const counted = `${network.podCidr} in parts of /${size} has room for ${room} nodes${where}, and there are ${nodes}`;
+    const where = network.flannel.store === 'etcd' ? ' when flannel keeps its leases in etcd' : '';
+    const counted = `${network.podCidr} split into subnets of /${size} has room for ${room} nodes${where}, and there are ${nodes}`;
     if (nodes > room) return [{ path: at('podCidr'), message: counted, hint }];
     const problems: Problem[] = [];
     if (nodes === room) {
@@ -205,7 +205,7 @@ const namesApart: Rule = {
         ? [
             {
               path: ['spec', 'hosts', i, 'address'],
-              message: `${host.address} lies in clusterDomain, ${clusterDomain}, where pods find only services`,
+              message: `${host.address} is inside clusterDomain, ${clusterDomain}, where pods find only services`,
               hint: 'Use another clusterDomain, or the IP address of the host.',
               warning: 'CLUSTER_DOMAIN_SHADOWS',
             },

@@ -31,7 +31,7 @@ const ownTaints: Rule = {
           return [
             {
               path,
-              message: `${taint.key} is a taint that Kubernetes sets and removes by the node's condition`,
+              message: `${taint.key} is a taint that Kubernetes sets and removes based on node conditions`,
               hint: 'Use a key of your own.',
             },
           ];
@@ -40,7 +40,7 @@ const ownTaints: Rule = {
           return [
             {
               path,
-              message: `${taint.key}:${taint.effect} is there twice; a node has a key and effect only once`,
+              message: `${taint.key}:${taint.effect} is listed twice; each key and effect pair must be unique`,
               hint: 'Remove one of them.',
             },
           ];
@@ -67,7 +67,7 @@ const etcdOnlyIsNoNode: Rule = {
       if (host.roles.some((role) => role !== 'etcd')) return [];
       const field = Object.keys(host.labels).length > 0 ? 'labels' : host.taints.length > 0 ? 'taints' : undefined;
       if (field === undefined) return [];
-      const message = 'this host runs only etcd and is not a node, so nothing can carry them';
+      const message = 'this host runs only etcd and is not a node, so they have no effect';
       return [{ path: ['spec', 'hosts', i, field], atKey: true, message, hint: `Remove ${field}, or add a role.`, warning: 'NOT_A_NODE' }];
     }),
 };
@@ -83,7 +83,7 @@ const placeForAddons: Rule = {
         path: ['spec', 'hosts'],
         atKey: true,
         message: `every node has a taint that keeps ${wanted.join(' and ')} away`,
-        hint: 'Leave a node without taints, or give it the key CriticalAddonsOnly in their place.',
+        hint: 'Leave a node without taints, or give it the key CriticalAddonsOnly instead.',
         warning: 'ADDONS_NO_NODE',
       },
     ];

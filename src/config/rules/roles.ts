@@ -54,7 +54,7 @@ const placeForPods: Rule = {
       {
         path: HOSTS,
         atKey: true,
-        message: 'no host has the role worker, so ordinary pods would find no place',
+        message: 'no host has the role worker, so ordinary pods cannot be scheduled',
         hint,
         warning: 'NO_WORKER',
       },

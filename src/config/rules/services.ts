@@ -15,7 +15,7 @@ const endpointApart: Rule = {
       .filter((field) => contains(network[field], endpoint.host))
       .map((field) => ({
         path: ENDPOINT,
-        message: `${endpoint.host} lies in ${field}, ${network[field]}`,
+        message: `${endpoint.host} is inside ${field}, ${network[field]}`,
         hint: "The load balancer must be outside of the cluster's own networks.",
       }));
   },
@@ -47,7 +47,7 @@ const endpointIsNotLocal: Rule = {
       ? [
           {
             path: ENDPOINT,
-            message: `${endpoint.host} is every machine itself: nodes and kubectl find the API only where something listens there`,
+            message: `${endpoint.host} is a loopback address: nodes and kubectl reach the API only on machines where something listens on it`,
             hint: 'Use endpoint: node-local, or the address of a load balancer.',
             warning: 'ENDPOINT_LOCAL',
           },
@@ -82,7 +82,7 @@ const hubByItsName: Rule = {
     return [
       {
         path: ['spec', 'runtime', 'registryMirrors', i, 'registry'],
-        message: `mirrors of ${names[i]!} are not asked for nginx or docker.io/library/nginx`,
+        message: `mirrors of ${names[i]!} are not used for nginx or docker.io/library/nginx`,
         hint: 'Write docker.io, or an entry for each of the two.',
         warning: 'REGISTRY_MIRROR_NOT_HUB',
       },
@@ -99,7 +99,7 @@ const bundleHasAll: Rule = {
       {
         path: ['spec', 'artifacts', 'overrides', name],
         message: 'with a bundle, everything comes from the bundle',
-        hint: 'Name the source where the bundle is made: what slipway bundle create finds in the cluster file goes into it.',
+        hint: 'Set the source when you create the bundle: slipway bundle create reads it from the cluster file.',
       },
     ];
   },
@@ -123,7 +123,7 @@ const backupsOutlast: Rule = {
         ? [
             {
               path: ['spec', 'backup', 'to', i],
-              message: `${place} lies in a directory that slipway reset and slipway remove delete`,
+              message: `${place} is inside a directory that slipway reset and slipway remove delete`,
               hint: `Name another one, such as ${LOCAL_BACKUPS}, and move the backups there.`,
             },
           ]
@@ -150,10 +150,10 @@ const mirrorsEncrypted: Rule = {
       if (!isOpen(mirror)) return [];
       const problem = {
         path: [...path, 'mirror'],
-        message: `${mirror} is not encrypted: whoever is on the way can change the programs that hosts run as root${user === undefined ? '' : ', and read the password'}`,
+        message: `${mirror} is not encrypted: an attacker on the network path can change the programs that hosts run as root${user === undefined ? '' : ', and read the password'}`,
       };
       return insecure
-        ? [{ ...problem, hint: 'Keep cluster.lock in version control: what it knows cannot be changed.', warning: 'MIRROR_INSECURE' }]
+        ? [{ ...problem, hint: 'Keep cluster.lock in version control: the artifacts that it pins cannot be tampered with.', warning: 'MIRROR_INSECURE' }]
         : [{ ...problem, hint: 'Use https; or, on a network that you trust, add insecure: true.' }];
     }),
 };
@@ -179,7 +179,7 @@ const registryMirrorsEncrypted: Rule = {
       endpoints.flatMap((endpoint, j): Problem[] => {
         if (!isOpen(endpoint)) return [];
         const path = ['spec', 'runtime', 'registryMirrors', i, 'endpoints', j];
-        const message = `${endpoint} is not encrypted: whoever is on the way can change images of ${registry}, and read the pull secrets for it`;
+        const message = `${endpoint} is not encrypted: an attacker on the network path can change images of ${registry}, and read the pull secrets for it`;
         return [{ path, message, hint: 'Use https, unless you trust that network.', warning: 'REGISTRY_MIRROR_INSECURE' }];
       }),
     ),
@@ -197,8 +197,8 @@ const corefileIsAll: Rule = {
     ];
     return beside.map((field) => ({
       path: [...COREDNS, field],
-      message: 'cannot stand beside corefile, which is the whole configuration',
-      hint: 'Write it into the Corefile, or leave corefile out.',
+      message: 'cannot be combined with corefile, which is the whole configuration',
+      hint: 'Write it into the Corefile, or remove corefile.',
     }));
   },
 };
@@ -217,7 +217,7 @@ const corefileHasDomain: Rule = {
     return [
       {
         path: [...COREDNS, 'corefile'],
-        message: `the Corefile has Services in ${zones[0]!}, and pods ask for them in ${clusterDomain}`,
+        message: `the Corefile serves Services in ${zones[0]!}, but pods look them up in ${clusterDomain}`,
         hint: `Write kubernetes ${clusterDomain} there.`,
       },
     ];
@@ -233,8 +233,8 @@ const stubDomainsApart: Rule = {
       .map((domain) => ({
         path: [...COREDNS, 'stubDomains', domain],
         atKey: true,
-        message: `pods would ask these name servers for Services too, whose domain is ${clusterDomain}`,
-        hint: 'Use a domain that neither is in it nor has it in itself.',
+        message: `pods would query these name servers for Services too, whose domain is ${clusterDomain}`,
+        hint: 'Use a domain that is neither inside it nor a parent of it.',
       }));
   },
 };
@@ -248,7 +248,7 @@ const forwardsElsewhere: Rule = {
       { path: ['forwarders'], servers: coredns.forwarders },
       ...Object.entries(coredns.stubDomains).map(([domain, servers]) => ({ path: ['stubDomains', domain], servers })),
     ];
-    const problem = { message: `${own} is CoreDNS itself, which would ask itself without end`, hint: 'Name another name server.' };
+    const problem = { message: `${own} is CoreDNS itself, which would cause a forwarding loop`, hint: 'Name another name server.' };
     return lists.flatMap(({ path, servers }) =>
       servers.flatMap((server, i) => (server.split(':')[0] === own ? [{ ...problem, path: [...COREDNS, ...path, i] }] : [])),
     );
