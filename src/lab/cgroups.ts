@@ -58,7 +58,7 @@ export async function destroyGroup(groups: Cgroups, group: string): Promise<void
     if (pids.length === 0) break;
     for (const pid of pids) kill(pid);
     if (Date.now() > deadline) {
-      throw new SlipwayError(`processes of ${group} do not end: ${pids.join(', ')}`, {
+      throw new SlipwayError(`processes of ${group} did not exit: ${pids.join(', ')}`, {
         code: 'LAB_HOST_STUCK',
         category: 'failed',
         hint: 'They hang in the kernel, most likely on a disk or a mount; see /proc/PID/stack.',

@@ -22,11 +22,11 @@ const orphanCheck = '[ "$PPID" = "$0" ] || exit 137; exec "$@"';
 export async function run(file: string, args: readonly string[], options: CommandOptions = {}): Promise<string> {
   const result = await attempt(file, args, options);
   if (result.exitCode === 0) return result.stdout;
-  throw new SlipwayError(`${file} ${args.join(' ')} ended with ${String(result.exitCode)}`, {
+  throw new SlipwayError(`${file} ${args.join(' ')} exited with ${String(result.exitCode)}`, {
     code: 'LAB_COMMAND_FAILED',
     category: 'failed',
     evidence: lastLines(`${result.stdout}\n${result.stderr}`, 20),
-    hint: 'If the lab is half made, `slipway lab down` removes what is there.',
+    hint: 'If the lab is partly created, `slipway lab down` removes what is there.',
   });
 }
 

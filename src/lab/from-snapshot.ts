@@ -25,7 +25,7 @@ export function recordFrom(
 export async function refuseTwins({ label, lab }: SnapshotRecord): Promise<void> {
   const twin = (await readRecords()).find(({ number }) => number === lab.number);
   if (twin !== undefined) {
-    throw new SlipwayError(`lab "${twin.name}" has the addresses of snapshot "${label}", and no two labs can have the same`, {
+    throw new SlipwayError(`lab "${twin.name}" has the addresses of snapshot "${label}", and two labs cannot share addresses`, {
       code: 'LAB_SNAPSHOT_IN_USE',
       category: 'refused',
       hint: `Take it down first: \`slipway lab down --name ${twin.name}\`.`,
@@ -35,7 +35,7 @@ export async function refuseTwins({ label, lab }: SnapshotRecord): Promise<void>
   throw new SlipwayError(`a route of this machine leads to ${lab.range}, the network of snapshot "${label}"`, {
     code: 'LAB_NO_NETWORK',
     category: 'refused',
-    hint: 'See `ip -4 route show table all`. The hosts of a snapshot cannot have other addresses than they had.',
+    hint: 'See `ip -4 route show table all`. The hosts of a snapshot must keep their original addresses.',
   });
 }
 
@@ -43,11 +43,11 @@ export async function refuseTwins({ label, lab }: SnapshotRecord): Promise<void>
 export async function requireLayers({ label, lab }: SnapshotRecord): Promise<void> {
   for (const layer of lab.hosts.flatMap(({ layers = [], image }) => [...layers, image])) {
     if (await isDirectory(layer)) continue;
-    throw new SlipwayError(`snapshot "${label}" stands on ${layer}, which is gone`, {
+    throw new SlipwayError(`snapshot "${label}" depends on ${layer}, which is missing`, {
       code: 'LAB_SNAPSHOT_BROKEN',
       category: 'failed',
       where: { file: layer },
-      hint: `Remove it and make it anew: \`slipway lab snapshots --remove ${label}\`.`,
+      hint: `Remove it and create it again: \`slipway lab snapshots --remove ${label}\`.`,
     });
   }
 }

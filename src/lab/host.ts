@@ -118,11 +118,11 @@ export async function shutDown(lab: LabRecord, host: LabHostRecord): Promise<voi
   const deadline = Date.now() + startLimitMs(host);
   while (await isOn(lab, host)) {
     if (Date.now() > deadline) {
-      throw new SlipwayError(`host ${host.name} does not end`, {
+      throw new SlipwayError(`host ${host.name} did not shut down`, {
         code: 'LAB_HOST_STUCK',
         category: 'failed',
         where: { host: host.name },
-        hint: 'A unit that does not stop keeps it: see systemctl list-jobs on the host. A paused host must be resumed first.',
+        hint: 'A unit that does not stop is blocking shutdown: see systemctl list-jobs on the host. A paused host must be resumed first.',
       });
     }
     await delay(20);
@@ -140,7 +140,7 @@ export async function restart(lab: LabRecord, host: LabHostRecord): Promise<void
   for (;;) {
     const now = await bootOf(lab, host);
     if (now !== undefined && now !== before) return;
-    if (Date.now() > deadline) throw await silent(lab, host, `host ${host.name} does not come back from its reboot`);
+    if (Date.now() > deadline) throw await silent(lab, host, `host ${host.name} did not come back after rebooting`);
     await delay(20);
   }
 }
@@ -169,8 +169,8 @@ export async function waitForLogin(lab: LabRecord, host: LabHostRecord): Promise
     const last = await login(lab, host);
     if (last === undefined) return;
     const on = await isOn(lab, host);
-    if (seen && !on) throw await silent(lab, host, `host ${host.name} ended while it started`);
-    if (Date.now() > deadline) throw await silent(lab, host, `host ${host.name} lets nobody in: ${last}`);
+    if (seen && !on) throw await silent(lab, host, `host ${host.name} exited during startup`);
+    if (Date.now() > deadline) throw await silent(lab, host, `host ${host.name} does not accept SSH logins: ${last}`);
     seen ||= on;
     await delay(20);
   }
@@ -181,7 +181,7 @@ export function hostOff(host: LabHostRecord): SlipwayError {
     code: 'LAB_HOST_OFF',
     category: 'usage',
     where: { host: host.name },
-    hint: 'Switch it on first.',
+    hint: 'Power it on first.',
   });
 }
 

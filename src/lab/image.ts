@@ -90,7 +90,7 @@ async function bootstrap({ release, sources, include }: Bootstrap, directory: st
       code: 'LAB_IMAGE_FAILED',
       category: 'failed',
       evidence: cause instanceof SlipwayError ? cause.evidence : undefined,
-      hint: 'Its packages come from SLIPWAY_LAB_MIRROR, or else from the Debian mirror in the apt sources of this machine: see whether it answers, as with `apt-get update`, and has all that --package names.',
+      hint: 'Its packages come from SLIPWAY_LAB_MIRROR, or else from the Debian mirror in the apt sources of this machine: check that it responds (`apt-get update`) and has every package given with --package.',
       cause,
     });
   }

@@ -43,7 +43,7 @@ export function layout(options: LayoutOptions): Omit<LabHostRecord, 'image'>[] {
   }
   const strange = releases.find((release) => !/^[a-z]+$/.test(release));
   if (strange !== undefined) {
-    throw new SlipwayError(`"${strange}" is no name of a Debian release`, {
+    throw new SlipwayError(`"${strange}" is not a Debian release name`, {
       code: 'LAB_RELEASE',
       category: 'usage',
       hint: 'For instance bookworm or trixie.',

@@ -42,11 +42,11 @@ export async function takeLock(file: string, options: LockOptions): Promise<() =
     const lock = await hold(file, options.wait);
     if (typeof lock === 'function') return lock;
     if (lock === 'stale') continue;
-    throw new SlipwayError(`another run is at work on ${options.what}`, {
+    throw new SlipwayError(`another run is working on ${options.what}`, {
       code: 'LAB_BUSY',
       category: 'locked',
       where: { file },
-      hint: 'Wait until it has ended.',
+      hint: 'Wait until it finishes.',
     });
   }
   throw bug(`the lock ${file} cannot be taken`);

@@ -8,7 +8,7 @@ export function checkName(name: string): void {
   throw new SlipwayError('"all" cannot be the name of a lab', {
     code: 'LAB_NAME',
     category: 'usage',
-    hint: 'Name one lab; `slipway lab status` lists those that there are.',
+    hint: 'Name one lab; `slipway lab status` lists them.',
   });
 }
 

@@ -75,7 +75,7 @@ async function requireWayTo({ name, range, bridge, hosts }: LabRecord): Promise<
     code: 'LAB_NO_NETWORK',
     category: 'refused',
     evidence: `${stdout}${stderr}`.trim(),
-    hint: `A VPN may take them: see \`ip rule\`. Leave it, or \`ip rule add to ${range} lookup main pref 1\`, and try again; \`slipway lab down --name ${name}\` removes what is there.`,
+    hint: `A VPN may be capturing them: see \`ip rule\`. Disconnect it, or run \`ip rule add to ${range} lookup main pref 1\`, and try again; \`slipway lab down --name ${name}\` removes what is there.`,
   });
 }
 

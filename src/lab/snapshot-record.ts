@@ -43,6 +43,6 @@ export async function requireSnapshot(label: string): Promise<SnapshotRecord> {
   throw new SlipwayError(`there is no snapshot "${label}" on this machine`, {
     code: 'LAB_SNAPSHOT_UNKNOWN',
     category: 'usage',
-    hint: labels.length === 0 ? 'Make one: `slipway lab snapshot LAB --as LABEL`.' : `There are: ${labels.join(', ')}.`,
+    hint: labels.length === 0 ? 'Make one: `slipway lab snapshot LAB --as LABEL`.' : `Available snapshots: ${labels.join(', ')}.`,
   });
 }

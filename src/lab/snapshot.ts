@@ -134,7 +134,7 @@ const standsOn = (lab: LabRecord, label: string): boolean =>
   lab.hosts.some(({ layers = [] }) => layers.some((layer) => layer.startsWith(`${snapshotRoot(label)}/`)));
 
 function exists(label: string): SlipwayError {
-  return new SlipwayError(`there is a snapshot "${label}" already`, {
+  return new SlipwayError(`snapshot "${label}" already exists`, {
     code: 'LAB_SNAPSHOT_EXISTS',
     category: 'usage',
     hint: `Choose another label, or remove it: \`slipway lab snapshots --remove ${label}\`.`,
@@ -142,7 +142,7 @@ function exists(label: string): SlipwayError {
 }
 
 function inUse(label: string, by: readonly string[]): SlipwayError {
-  return new SlipwayError(`snapshot "${label}" is in use: ${by.join(', ')} stand on it`, {
+  return new SlipwayError(`snapshot "${label}" is in use by ${by.join(', ')}`, {
     code: 'LAB_SNAPSHOT_IN_USE',
     category: 'refused',
     hint: 'Remove those first.',

@@ -201,7 +201,7 @@ async function again(record: LabRecord, options: LabUpOptions): Promise<LabRecor
     (options.from ?? record.from) !== record.from ||
     (options.offline ?? record.offline) !== record.offline
   ) {
-    throw new SlipwayError(`lab "${record.name}" exists, and it is not the one that is asked for`, {
+    throw new SlipwayError(`lab "${record.name}" already exists with different settings`, {
       code: 'LAB_EXISTS',
       category: 'usage',
       where: { file: record.directory },
@@ -248,9 +248,9 @@ function checkUser(user: string): void {
 /** Debian Policy, 5.6.1: mmdebstrap would take anything else for a file or a pattern. */
 function checkPackage(name: string): void {
   if (/^[a-z0-9][a-z0-9+.-]+$/.test(name)) return;
-  throw new SlipwayError(`"${name}" is no name of a Debian package`, {
+  throw new SlipwayError(`"${name}" is not a Debian package name`, {
     code: 'LAB_PACKAGE',
     category: 'usage',
-    hint: 'Name each by itself: --package haproxy --package conntrack.',
+    hint: 'Give each package separately: --package haproxy --package conntrack.',
   });
 }

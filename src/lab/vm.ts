@@ -95,7 +95,7 @@ export async function kernelOf(image: string): Promise<{ kernel: string; initrd:
 export async function accelerator(image: string): Promise<Accelerator> {
   if (!existsSync('/dev/kvm')) return 'tcg';
   const boot = (await readFile('/proc/sys/kernel/random/boot_id', 'utf8')).trim();
-  return withLock(`${kvmFile()}.lock`, { wait: true, what: 'the trial of KVM' }, async () => {
+  return withLock(`${kvmFile()}.lock`, { wait: true, what: 'the KVM test' }, async () => {
     const [of, found] = (await readFile(kvmFile(), 'utf8').catch(() => '')).trim().split(' ');
     if (of === boot && (found === 'kvm' || found === 'tcg')) return found;
     const result = (await bootsWithKvm((await kernelOf(image)).kernel)) ? 'kvm' : 'tcg';
@@ -115,9 +115,9 @@ async function bootsWithKvm(kernel: string): Promise<boolean> {
 /** LAB_VM_UNSUPPORTED where the lab cannot make such hosts. */
 export function requireVmMachine(): void {
   if (process.arch === 'x64') return;
-  throw new SlipwayError(`virtual machines of the lab are made on amd64 only, and this is ${process.arch}`, {
+  throw new SlipwayError(`lab virtual machines require amd64, and this machine is ${process.arch}`, {
     code: 'LAB_VM_UNSUPPORTED',
     category: 'usage',
-    hint: 'leave --vm out: hosts are containers then',
+    hint: 'omit --vm to run the hosts as containers',
   });
 }

@@ -32,7 +32,7 @@ export async function askSystems(
       const { stdout } = await (await fleet.runner(name)).run(factsScript({ peers: [] }));
       const { os, arch } = parseFacts(stdout, Date.now(), name);
       if (arch === 'amd64' || arch === 'arm64') return { system: systemOf(os), arch };
-      throw new SlipwayError(`${name} has a processor of another kind: ${arch}`, {
+      throw new SlipwayError(`${name} has an unsupported CPU architecture: ${arch}`, {
         code: 'BUNDLE_SYSTEM_UNKNOWN',
         category: 'usage',
         where: { host: name },

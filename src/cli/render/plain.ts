@@ -27,7 +27,7 @@ export function plainRenderer(out: Writable, options: { verbose: boolean }): Ren
             line(event.step.host, `${event.step.summary}: done${event.ms >= 1000 ? ` (${seconds(event.ms)})` : ''}`);
           break;
         case 'step.undone':
-          if (options.verbose || isWorthALine(event.step.kind)) line(event.step.host, `${event.step.summary}: put back`);
+          if (options.verbose || isWorthALine(event.step.kind)) line(event.step.host, `${event.step.summary}: rolled back`);
           break;
         case 'step.failed':
           line(event.step.host, `FAILED: ${event.message}`);

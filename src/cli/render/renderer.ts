@@ -26,5 +26,5 @@ export function runningSteps(): { handle(event: EngineEvent): void; count(): num
 /** The answer to the first Ctrl-C. */
 export function stoppingText(running: number): string {
   const steps = running === 0 ? 'Stopping' : `Finishing ${running === 1 ? 'the running step' : `${running} running steps`}`;
-  return `${steps}; Ctrl-C again to leave now.`;
+  return `${steps}; Ctrl-C again to exit now.`;
 }

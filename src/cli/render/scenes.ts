@@ -146,7 +146,7 @@ export function working(board: Board, plan: Plan): Scene {
   const workOf = (host: string, doing: ReadonlyMap<string, string>): string => {
     if (doing.size > 0) return [...doing.values()].join('; ');
     if (stopped.has(host)) return 'stopped: a step failed';
-    return (left.get(host) ?? 0) > 0 ? 'waits for others' : 'has all';
+    return (left.get(host) ?? 0) > 0 ? 'waiting for other hosts' : 'done';
   };
   const hosts = (): Picture['hosts'] =>
     [...active]

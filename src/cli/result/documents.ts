@@ -21,8 +21,8 @@ const seconds = z.number().describe('How long it took.');
 
 const why = {
   code: text.describe('As in docs/errors.md.'),
-  message: text.describe('What happened. A text: it may change.'),
-  hint: text.optional().describe('What to do next. A text: it may change.'),
+  message: text.describe('What happened. The wording may change.'),
+  hint: text.optional().describe('What to do next. The wording may change.'),
 };
 
 const cause = z.strictObject({
@@ -37,13 +37,13 @@ const cause = z.strictObject({
       column: z.int().optional().describe('From 1.'),
     })
     .describe('As far as it is known.'),
-  evidence: text.optional().describe('Lines that show it, such as the last ones of a unit.'),
+  evidence: text.optional().describe('Supporting output, such as the last log lines of a unit.'),
 });
 
 const drift = z.strictObject({
   host: text,
-  step: text.describe('Id of the step that would mend it, as in a plan.'),
-  found: text.describe('What is not as it was left.'),
+  step: text.describe('Id of the step that would repair it, as in a plan.'),
+  found: text.describe('The drift that was found.'),
   repair: text.describe('What slipway repair does about it.'),
 });
 
@@ -53,45 +53,45 @@ const hostStatus = z.strictObject({
   roles: texts,
   node: z
     .enum(['Ready', 'NotReady', 'Unknown', 'absent'])
-    .describe('The node’s condition as the API has it; Unknown also where no API server told, absent when it is not registered.'),
-  version: text.optional().describe('Of its kubelet, as the API has it.'),
-  versions: z.record(text, text).describe('Of the daemons that run on the host, by name.'),
+    .describe('The node’s condition as reported by the API; also Unknown when no API server responded, absent when it is not registered.'),
+  version: text.optional().describe('The kubelet version, as reported by the API.'),
+  versions: z.record(text, text).describe('Versions of the daemons running on the host, by name.'),
   units: many(
     z.strictObject({
       name: text,
-      active: text.describe('As systemd says it, or "not installed".'),
+      active: text.describe('As reported by systemd, or "not installed".'),
       enabled: z.boolean().describe('It starts at boot.'),
-      restarts: z.int().describe('How often systemd had to start it again.'),
-      why: text.optional().describe('What is known of why it does not run.'),
+      restarts: z.int().describe('How often systemd had to restart it.'),
+      why: text.optional().describe('Why it is not running, if known.'),
     }),
   ),
   summary: text.describe('Such as "9/9 active".'),
-  certificates: text.describe('Days until the first certificate ends, in words.'),
-  firstCertificateEnds: when('When the first certificate ends').optional(),
+  certificates: text.describe('Days until the first certificate expires, in words.'),
+  firstCertificateEnds: when('When the first certificate expires').optional(),
   error: z.strictObject(why).optional().describe('Why the host could not be read: nothing is known of its units and certificates then.'),
   owed: z
-    .strictObject({ since: when('Since when'), verb: text.describe('Which command went on without it.'), reason: text })
+    .strictObject({ since: when('Since when'), verb: text.describe('The command that skipped the host.'), reason: text })
     .optional()
-    .describe('The host did not answer to a run, and is not as the cluster file says.'),
+    .describe('The host was unreachable during a run and does not match the cluster file.'),
 });
 
 const finding = {
-  hosts: texts.describe('The hosts it is true of; empty: the cluster as a whole.'),
+  hosts: texts.describe('The affected hosts; empty: the cluster as a whole.'),
   what: text.describe('What was found, without the hosts’ names.'),
 };
 
 const check = z.strictObject({
   id: text.describe('Stable name of the check.'),
   title: text,
-  ok: z.enum(['pass', 'warn', 'fail', 'untried']).describe('untried: it could not be looked at, because something else is broken.'),
+  ok: z.enum(['pass', 'warn', 'fail', 'untried']).describe('untried: the check could not run because something else is broken.'),
   message: text.describe('One sentence: what was found, and of what.'),
-  unseen: texts.optional().describe('Hosts that the answer says nothing of, though it should.'),
+  unseen: texts.optional().describe('Hosts that the check should have covered but did not.'),
   hint: text.optional().describe('What to do next.'),
-  evidence: text.optional().describe('Lines that show it.'),
-  data: z.unknown().optional().describe('Numbers and names for machines, by check.'),
+  evidence: text.optional().describe('Supporting output.'),
+  data: z.unknown().optional().describe('Machine-readable data, specific to the check.'),
   findings: many(z.strictObject({ ...finding, ok: z.enum(['warn', 'fail']), hint: text.optional(), evidence: text.optional() }))
     .optional()
-    .describe('What the message is made of, when the check does not pass.'),
+    .describe('The findings behind the message, when the check does not pass.'),
 });
 
 const artefact = {
@@ -112,7 +112,7 @@ interface Field {
   fields: readonly Field[];
 }
 const field = {
-  path: text.describe('As in the file; [] is every entry of a list, NAME a key of one’s own. Empty: the whole file.'),
+  path: text.describe('As in the file; [] is every entry of a list, NAME a user-defined key. Empty: the whole file.'),
   type: text,
   default: text.optional().describe('As YAML writes it.'),
   required: z.boolean(),
@@ -127,22 +127,22 @@ export const documents = {
     error: cause.extend({
       exitCode: z.int(),
       log: text.optional().describe('The log of the run, on this machine.'),
-      errors: many(cause).optional().describe('Each by itself, where there are several.'),
+      errors: many(cause).optional().describe('The individual errors, if there are several.'),
     }),
-  }).describe('What a command with -o json or -o yaml prints when it fails, in the place of its result.'),
+  }).describe('What a command with -o json or -o yaml prints when it fails, instead of its result.'),
 
   Run: kind('Run', {
     cluster,
-    command: text.describe('Which one it was, such as apply.'),
-    result: z.enum(['changed', 'unchanged', 'declined']).describe('unchanged: there was nothing to do. declined: somebody said no.'),
+    command: text.describe('The command, such as apply.'),
+    result: z.enum(['changed', 'unchanged', 'declined']).describe('unchanged: there was nothing to do. declined: the user did not confirm.'),
     hosts: texts.describe('The hosts that were changed.'),
     steps: z.int().describe('How many steps were done.'),
-    pending: z.int().optional().describe('Steps that the cluster file wants besides, and that are left to apply.'),
+    pending: z.int().optional().describe('Other steps that the cluster file requires, left for slipway apply.'),
     leftOut: texts.optional().describe('Hosts that could not be reached, and phases that were skipped, in words.'),
     waitsFor: z
       .enum(['signatures', 'pods', 'tokens'])
       .optional()
-      .describe('A rotation is not over: certificates must be signed elsewhere, pods restarted, or their tokens replaced.'),
+      .describe('A rotation is unfinished: certificates must be signed elsewhere, pods restarted, or their tokens replaced.'),
     seconds,
     log: text.describe('The log of the run, on this machine.'),
   }).describe('What a command that changes hosts has done.'),
@@ -151,8 +151,8 @@ export const documents = {
 
   Validation: kind('Validation', {
     valid: z.literal(true).describe('A file that is not valid is an Error.'),
-    cluster: z.unknown().describe('What the file says, with every default. No part of the contract.'),
-    warnings: many(z.strictObject({ ...why, where: cause.shape.where })).describe('What works, and is probably not meant.'),
+    cluster: z.unknown().describe('What the file says, with every default. Not part of the contract.'),
+    warnings: many(z.strictObject({ ...why, where: cause.shape.where })).describe('Settings that are valid but probably unintended.'),
   }).describe('slipway validate: the cluster file alone.'),
 
   Status: kind('Status', {
@@ -160,8 +160,8 @@ export const documents = {
     kubernetes: text.describe('The version in the cluster file.'),
     versions: z.strictObject({
       running: texts.describe('Versions of API servers and kubelets; several while an upgrade is stopped.'),
-      next: text.optional().describe('What slipway upgrade takes it to.'),
-      back: text.optional().describe('What slipway upgrade --rollback takes it to.'),
+      next: text.optional().describe('The target version of slipway upgrade.'),
+      back: text.optional().describe('The target version of slipway upgrade --rollback.'),
       supportEnds: text.optional().describe('When upstream ends its support.'),
       overrides: z.record(text, text).optional().describe('spec.artifacts.versions of the cluster file.'),
     }),
@@ -170,11 +170,11 @@ export const documents = {
     problems: many(
       z.strictObject({
         severity: z.enum(['error', 'warning']),
-        hosts: texts.describe('Where it is so; empty: in the cluster as a whole.'),
+        hosts: texts.describe('The affected hosts; empty: the cluster as a whole.'),
         what: text,
         next: text.optional().describe('What to do about it.'),
       }),
-    ).describe('What is wrong, the cause before what follows from it.'),
+    ).describe('Problems, with causes before their effects.'),
     hosts: many(hostStatus),
     backups: z
       .strictObject({
@@ -188,10 +188,10 @@ export const documents = {
     ),
     offHostBackups: z.boolean().optional().describe('Whether scheduled backups go to a bucket or a network file system.'),
     problem: z.strictObject(why).optional().describe('Why these may be the hosts of another cluster.'),
-    drift: many(drift).optional().describe('With --drift: what somebody changed on the hosts.'),
-    pending: z.int().optional().describe('With --drift: how many steps the cluster file wants besides.'),
-    notCompared: texts.optional().describe('With --drift: hosts of which it is not known whether somebody changed them.'),
-  }).describe('slipway status: how the cluster is.'),
+    drift: many(drift).optional().describe('With --drift: changes made on the hosts outside Slipway.'),
+    pending: z.int().optional().describe('With --drift: how many other steps the cluster file requires.'),
+    notCompared: texts.optional().describe('With --drift: hosts that could not be checked for drift.'),
+  }).describe('slipway status: the state of the cluster.'),
 
   VerifyReport: kind('VerifyReport', {
     cluster,
@@ -199,7 +199,7 @@ export const documents = {
     hosts: texts,
     time: when('When it began'),
     seconds,
-    ok: z.boolean().describe('No check fails, and each was tried; there may be warnings.'),
+    ok: z.boolean().describe('Every check ran and none failed; there may be warnings.'),
     summary: z.strictObject({ pass: z.int(), warn: z.int(), fail: z.int(), untried: z.int() }),
     machines: many(
       z.strictObject({
@@ -215,7 +215,7 @@ export const documents = {
           .readonly()
           .describe('Binaries and images that were delivered: NAME/VERSION, and sha256 over their files.'),
       }),
-    ).describe('What the hosts are, as far as they could be read.'),
+    ).describe('Details of the hosts, as far as they could be read.'),
     checks: many(check),
   }).describe('slipway verify: whether everything really works. Also what --report FILE.json writes.'),
 
@@ -241,33 +241,33 @@ export const documents = {
         size: z
           .strictObject({ needed: z.int(), passed: z.int() })
           .optional()
-          .describe('Bytes of the largest packet, as far as it was tried.'),
+          .describe('Size of the largest packet in bytes, as far as it was tested.'),
       }),
-    ).describe('Every pair of which one host needs something of the other, in this direction.'),
+    ).describe('Every pair in which one host must reach the other, in this direction.'),
     clocks: z.record(text, z.number()).readonly().describe('Milliseconds by which a host’s clock is ahead of this machine’s.'),
     findings: many(
-      z.strictObject({ ...finding, check: text, severity: z.enum(['error', 'warning']), hint: text.describe('The way out.') }),
+      z.strictObject({ ...finding, check: text, severity: z.enum(['error', 'warning']), hint: text.describe('How to fix it.') }),
     ),
-  }).describe('slipway verify --network: who reaches whom.'),
+  }).describe('slipway verify --network: connectivity between hosts.'),
 
   CertificateList: kind('CertificateList', {
     certificates: many(
       z.strictObject({
-        host: text.describe('operator: what only the state directory knows, authorities and what was issued to people.'),
+        host: text.describe('operator: certificates known only to the state directory (CAs and user certificates).'),
         name: text,
         path: text.optional(),
-        ends: when('When it ends').optional().describe('Missing where the file is not there, or is no certificate.'),
-        days: z.int().optional().describe('Whole days from now; negative when it has ended.'),
+        ends: when('When it expires').optional().describe('Absent if the file is missing or is not a certificate.'),
+        days: z.int().optional().describe('Whole days from now; negative when it has expired.'),
         renewedBy: when('The kubelet renews this certificate automatically by then').optional(),
-        ca: text.optional().describe('Of an authority that Slipway has not made: what its certificate calls it.'),
+        ca: text.optional().describe('For a CA that Slipway did not create: the name in its certificate.'),
         signsElsewhere: z
           .boolean()
           .optional()
-          .describe('Of such an authority: its certificates are signed where its key is, and not here.'),
+          .describe('For such a CA: its certificates are signed externally, where its key is kept.'),
       }),
-    ).describe('The first to end first.'),
+    ).describe('Sorted by expiry, earliest first.'),
     unread: many(z.strictObject({ host: text, message: text })).describe('Hosts that could not be read, and why.'),
-  }).describe('slipway certs status: every certificate as its host has it.'),
+  }).describe('slipway certs status: every certificate as found on its host.'),
 
   UserList: kind('UserList', {
     users: many(
@@ -278,7 +278,7 @@ export const documents = {
         groups: texts,
         expires: when('When the last kubeconfig with these rights expires'),
         valid: z.boolean().describe('False after expiry, or after a rotation of the CA.'),
-        revocable: z.boolean().describe('Whether slipway users revoke can end it.'),
+        revocable: z.boolean().describe('Whether slipway users revoke can revoke it.'),
       }),
     ).describe('One entry for each user and set of rights, sorted by user.'),
   }).describe('slipway users list: who has a kubeconfig.'),
@@ -290,10 +290,10 @@ export const documents = {
     artifacts: many(
       z.strictObject({
         ...artefact,
-        source: text.optional().describe('Where the bytes come from; missing while nothing is known of them.'),
-        digest: sha256.optional().describe('sha256 over all files, by which a host is seen to have them.'),
+        source: text.optional().describe('Where the bytes come from; missing while unknown.'),
+        digest: sha256.optional().describe('sha256 over all files, used to check that a host has them.'),
         size: z.int().optional().describe('Bytes; missing when it is not in the cache.'),
-        locked: z.boolean().describe('It stands in cluster.lock.'),
+        locked: z.boolean().describe('It is listed in cluster.lock.'),
         cached: z.boolean(),
       }),
     ),
@@ -303,22 +303,22 @@ export const documents = {
     path: text,
     artifacts: many(locked),
     changes: many(z.strictObject({ change: z.enum(['added', 'changed']), name: text, version: text, arch: artefact.arch })).describe(
-      'Against the lock file before.',
+      'Compared with the previous lock file.',
     ),
-  }).describe('slipway artifacts lock: what cluster.lock has now.'),
+  }).describe('slipway artifacts lock: the current contents of cluster.lock.'),
 
   Bundle: kind('Bundle', {
     path: text,
     artifacts: many(locked),
     members: many(z.strictObject({ name: text, size: z.int(), sha256 })).describe('In the order of the file.'),
-    digest: text.describe('Two bundles with the same one have the same bytes.'),
+    digest: text.describe('Two bundles with the same digest are identical.'),
   }).describe('slipway bundle verify: what is in a bundle.'),
 
   Field: kind('Field', { ...field, fields: many(inner) }).describe('slipway explain: a field of the cluster file.'),
 
   ErrorCode: kind('ErrorCode', {
     code: text,
-    exit: text.optional().describe('The exit code; missing for checks, whose errors tell it.'),
+    exit: text.optional().describe('The exit code; missing for checks, whose errors determine it.'),
     means: text,
     next: text.optional().describe('What to do.'),
   }).describe('slipway explain CODE: what an error means.'),
@@ -353,7 +353,7 @@ export const documents = {
         refused: many(z.strictObject({ protocol: z.enum(['tcp', 'udp', 'other']), port: z.int().optional(), packets: z.int() })).describe(
           'Packets from its hosts that this machine rejected.',
         ),
-        user: text.describe('Who logs in.'),
+        user: text.describe('The login user.'),
         hosts: many(
           z.strictObject({
             name: text,
@@ -375,11 +375,11 @@ export const documents = {
     snapshots: many(
       z.strictObject({
         label: text,
-        lab: text.describe('The lab that it was taken of.'),
+        lab: text.describe('The lab that it was taken from.'),
         createdAt: when('When it was taken'),
         hosts: texts,
         bytes: z.int(),
-        usedBy: texts.describe('Labs whose hosts stand on it.'),
+        usedBy: texts.describe('Labs whose hosts are based on it.'),
       }),
     ),
   }).describe('slipway lab snapshots: the snapshots of this machine.'),

@@ -22,7 +22,7 @@ export function explainCode(code: string): CodeHelp {
     throw new SlipwayError(`there is no error ${code}`, {
       code: 'ERROR_UNKNOWN',
       category: 'usage',
-      hint: guess === undefined ? 'codes stand in brackets behind the first line of an error' : `did you mean ${guess}?`,
+      hint: guess === undefined ? 'codes appear in brackets at the end of the first line of an error' : `did you mean ${guess}?`,
     });
   }
   const text = (cell: string | undefined): string | undefined => cell?.replaceAll(/\[([^[\]]*)\]\([^()]*\)/g, '$1').replaceAll('`', '');

@@ -10,12 +10,12 @@ export function told(error: unknown): unknown {
   if (isAbort(error))
     return new SlipwayError('interrupted', { code: 'ABORTED', category: 'aborted', cause: error, hint: 'run the same command again' });
   if (isSlipwayError(error) || !isSystemError(error)) return error;
-  return new SlipwayError(`this machine refuses: ${messageOf(error)}`, {
+  return new SlipwayError(`system error on this machine: ${messageOf(error)}`, {
     code: 'SYSTEM_REFUSED',
     category: 'failed',
     where: error.path === undefined ? {} : { file: error.path },
     cause: error,
-    hint: 'mend that, and run the same command again',
+    hint: 'fix that, and run the same command again',
   });
 }
 
@@ -26,7 +26,7 @@ export function errorText(error: unknown, paint: Paint, columns = Infinity): str
       error instanceof Error || (typeof error === 'object' && error !== null && 'stack' in error)
         ? String((error as Error).stack)
         : messageOf(error);
-    return `${paint('red', 'error')} [BUG] ${continued(stack)}\n  This is a mistake in Slipway itself: please report it with the log file.`;
+    return `${paint('red', 'error')} [BUG] ${continued(stack)}\n  This is a bug in Slipway: please report it with the log file.`;
   }
   if (!('errors' in error)) return one(error, [], { paint, columns });
   const { errors } = error as SlipwayErrors;

@@ -33,7 +33,7 @@ export function networkText(report: NetworkReport, paint: Paint): string {
     ...(wide && troubled.length === 0 ? [] : [colored(matrix, paint), '']),
     ...(ports === '' ? [] : [paint('dim', `tried: ${ports}`), '']),
     ...(findings.length > 0 ? [findings.join('\n'), ''] : []),
-    `${report.cluster}: ${good} of ${report.pairs.length} ways between ${report.hosts.length} hosts are free (${seconds(report.seconds * 1000)})`,
+    `${report.cluster}: ${good} of ${report.pairs.length} paths between ${report.hosts.length} hosts are open (${seconds(report.seconds * 1000)})`,
   ].join('\n');
 }
 

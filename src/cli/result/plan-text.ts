@@ -37,7 +37,7 @@ export function planText(plan: Plan, { paint, details, diffs = {}, next }: PlanT
     ...turnLines(plan, paint),
     ...deletionLines(plan, paint),
     '',
-    ...(details ? [] : [paint('dim', '-v names every step.')]),
+    ...(details ? [] : [paint('dim', '-v lists every step.')]),
     ...(next === undefined ? [] : [`${paint('cyan', 'next:')} ${next}`]),
   ].join('\n');
 }
@@ -83,13 +83,13 @@ function turnLines(plan: Plan, paint: Paint): string[] {
     plan.steps.filter(({ change, effect }) => change === undefined && effect !== undefined),
     ({ effect }) => effect!,
   );
-  const outages = [...atOnce].map(([effect, steps]) => `At once on ${paint('cyan', several(steps.map(({ host }) => host)))}: ${effect}.`);
+  const outages = [...atOnce].map(([effect, steps]) => `Simultaneously on ${paint('cyan', several(steps.map(({ host }) => host)))}: ${effect}.`);
   const turns = turnsOf(plan);
   if (turns.length === 0) return outages.length === 0 ? [] : ['', ...outages];
   return [
     ...(outages.length === 0 ? [] : ['', ...outages]),
     '',
-    'What serves is changed in turns, each when all before it serve again:',
+    'Rolling update (each host must be healthy before the next one starts):',
     ...turns.map(({ kind, hosts, effects }) => {
       const order = hosts.map((together) => paint('cyan', several(together))).join(', then ');
       return `  ${[`${kind}: ${order}`, ...effects].join('; ')}`;

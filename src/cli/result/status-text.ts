@@ -19,9 +19,9 @@ export function statusText({ report, problem, comparison }: ClusterState, { pain
   const more = [
     ...report.hosts.flatMap((host) => notReadText(host, { paint, told: first?.next })),
     ...otherProblems(report, others).map((each) => (typeof each === 'string' ? each : problemText(each, paint))),
-    ...report.hosts.flatMap(({ name, owed }) => (owed === undefined ? [] : [`${name} is not as the cluster file says ${debtText(owed)}`])),
+    ...report.hosts.flatMap(({ name, owed }) => (owed === undefined ? [] : [`${name} has been out of sync with the cluster file ${debtText(owed)}`])),
     ...report.hosts.flatMap((host) =>
-      host.units.flatMap(({ name, why }) => (why === undefined ? [] : [`${host.name}: ${name} does not run; ${why}`])),
+      host.units.flatMap(({ name, why }) => (why === undefined ? [] : [`${host.name}: ${name} is not running; ${why}`])),
     ),
   ];
   const known = [...backupText(report), ...versionsText(report, columns)];
@@ -38,9 +38,9 @@ export function statusText({ report, problem, comparison }: ClusterState, { pain
 function headline({ cluster, hosts, kubernetes, versions, ok }: ClusterStatus, first: Problem | undefined, paint: Paint): string {
   if (first === undefined) {
     const many = count(hosts.length, 'host');
-    return `${paint('green', `${cluster} is well`)}: Kubernetes ${list(versions.running) || kubernetes} on ${many}.`;
+    return `${paint('green', `${cluster} is healthy`)}: Kubernetes ${list(versions.running) || kubernetes} on ${many}.`;
   }
-  const state = ok ? paint('yellow', `${cluster} works, but`) : paint('red', `${cluster} is not well:`);
+  const state = ok ? paint('yellow', `${cluster} works, but`) : paint('red', `${cluster} is unhealthy:`);
   const silent = hosts.filter(({ name, error }) => error !== undefined && first.hosts.includes(name)).map(({ name }) => name);
   const what = silent.length > 0 ? `${several(silent)} could not be read` : sentence(first);
   return `${state} ${what}${first.next === undefined ? '' : `. ${paint('cyan', 'Next:')} ${continued(first.next)}`}`;
@@ -69,7 +69,7 @@ function otherProblems({ hosts, problems }: ClusterStatus, others: readonly Prob
   const more = about.length - causes.length;
   return [
     ...causes,
-    ...(more === 0 ? [] : [`${more} more ${more === 1 ? 'thing is' : 'things are'} wrong there: slipway verify names them.`]),
+    ...(more === 0 ? [] : [`${more} more ${more === 1 ? 'problem' : 'problems'} on the same hosts: see slipway verify.`]),
   ];
 }
 
@@ -106,7 +106,7 @@ function backupText({ time: now, snapshots: [snapshot], backups, offHostBackups 
 
 function noDriftText({ pending, notCompared }: Omit<Comparison, 'drift'>): string {
   if (pending === undefined) return 'Nothing could be compared.';
-  return notCompared.length === 0 ? 'No drift: the hosts are as they were left.' : 'No drift was found.';
+  return notCompared.length === 0 ? 'No drift: the hosts are unchanged.' : 'No drift was found.';
 }
 
 function driftText({ drift, pending, notCompared }: Comparison, columns: number): string {
@@ -115,7 +115,7 @@ function driftText({ drift, pending, notCompared }: Comparison, columns: number)
       ? noDriftText({ pending, notCompared })
       : table([['HOST', 'TO REPAIR', 'BECAUSE'], ...drift.map(({ host, found, repair }) => [host, repair, found])], columns),
     ...(drift.length > 0 ? ['', 'slipway repair does this, and nothing else.'] : []),
-    ...(notCompared.length > 0 ? [`Whether anything was changed on ${notCompared.join(', ')} is not known.`] : []),
-    ...(pending !== undefined && pending > 0 ? [`${pending} steps that the cluster file wants are not done yet: see slipway plan.`] : []),
+    ...(notCompared.length > 0 ? [`Could not check ${notCompared.join(', ')} for drift.`] : []),
+    ...(pending !== undefined && pending > 0 ? [`${pending} steps that the cluster file requires are pending: see slipway plan.`] : []),
   ].join('\n');
 }

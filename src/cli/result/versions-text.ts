@@ -26,10 +26,10 @@ export function versionsText(
         ],
         columns,
       ),
-      `The cluster is between versions: slipway upgrade --to ${newest} takes all of it there.`,
-      ...(back === undefined || back === newest ? [] : [`  or back to ${back}: slipway upgrade --rollback`]),
+      `The cluster is between versions: slipway upgrade --to ${newest} completes the upgrade.`,
+      ...(back === undefined || back === newest ? [] : [`  or roll back to ${back}: slipway upgrade --rollback`]),
     ];
-  if (next === newest) return [`An upgrade has not come to its end: slipway upgrade --to ${newest} finishes it.`];
+  if (next === newest) return [`An upgrade is incomplete: slipway upgrade --to ${newest} finishes it.`];
   const minor = minorOf(newest);
   const support =
     supportEnds === undefined
@@ -51,7 +51,7 @@ function unusual(hosts: ClusterStatus['hosts'], kubernetes: string, overrides: V
       const what = `${daemon} ${version} on ${several(some.map(({ name }) => name))}`;
       return semver.gt(version, usual)
         ? `${what} is newer than the ${usual} ${why}.`
-        : `${what} is older than the ${usual} ${why}: slipway apply brings that.`;
+        : `${what} is older than the ${usual} ${why}: slipway apply updates it.`;
     });
   });
 }

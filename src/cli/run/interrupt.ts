@@ -22,8 +22,8 @@ export function stopOnInterrupt(
   const controller = new AbortController();
   const end = io.onInterrupt(() => {
     if (controller.signal.aborted) {
-      const advice = 'What was under way may or may not have finished. Run the same command again: it looks first, and goes on.';
-      io.stderr.write(`${io.animated ? showCursor : ''}\nLeft at once. ${advice}\n  log: ${logPath}\n`);
+      const advice = 'Running steps may not have finished. Run the same command again: it checks the hosts and resumes.';
+      io.stderr.write(`${io.animated ? showCursor : ''}\nExited immediately. ${advice}\n  log: ${logPath}\n`);
       return leave();
     }
     controller.abort();

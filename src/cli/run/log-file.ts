@@ -152,7 +152,7 @@ function created(path: string): number {
       code: 'LOG_UNWRITABLE',
       category: 'usage',
       where: { file: dirname(path) },
-      hint: 'name another directory for it: export XDG_STATE_HOME=DIRECTORY',
+      hint: 'choose another log directory: export XDG_STATE_HOME=DIRECTORY',
       cause,
     });
   }
