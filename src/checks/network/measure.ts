@@ -59,7 +59,7 @@ export async function measureNetwork(needs: readonly Need[], options: MeasureOpt
       session.writeLine('ready');
     }
     await stations.until(() => stations.all.every(([, { ready, over }]) => ready || over !== undefined), patience.ready);
-    for (const [, station] of stations.all) if (!station.ready) station.over ??= 'it did not get ready to listen in time';
+    for (const [, station] of stations.all) if (!station.ready) station.over ??= 'its listener did not start in time';
 
     const unknown = (need: Need): string | undefined => {
       const holder = stranger(facts[need.to]!, need);
@@ -163,7 +163,7 @@ async function openStations(hosts: readonly string[], { cluster, runner, stop }:
       const [what, first, second, ...rest] = line.split(' ') as [string, string?, string?, ...string[]];
       if (what === 'ready') station.ready = true;
       else if (what === 'sent') station.sent = true;
-      else if (what === 'none') station.over = 'it has neither perl nor python3, with which one could listen there';
+      else if (what === 'none') station.over = 'it has neither perl nor python3 to run a listener';
       else if (what === 'deaf') deaf.set(`${name} ${first ?? ''} ${second ?? ''}`, `nothing can listen there: ${rest.join(' ')}`);
       else {
         const probe = probes[Number(first)];

@@ -41,7 +41,7 @@ printf '%s\\n@servers\\n%s\\n' "$s_said" "$s_seen"`;
           : `api-endpoint (HAProxy on ${where}) has no API server that is ready`;
       const hint = local
         ? 'systemctl status api-endpoint on the node; it needs port 6443 of the control planes'
-        : 'look at the load balancer, and at the way there';
+        : 'check the load balancer and the network path to it';
       return [failing(name, what, { hint, evidence: `${name}: ${said}` })];
     });
     return verdict(findings, { message: `${where} on ${count(asked(context).length, 'node')}` });
@@ -55,8 +55,8 @@ function unseenServers(context: CheckContext, { node, servers }: { node: string;
     .filter((name) => context.unreachable[name] === undefined && servers.split('\n').includes(`${name} down`));
   if (down.length === 0) return [];
   return [
-    failing(node, `api-endpoint (HAProxy) does not find the API server of ${list(down)} ready`, {
-      hint: 'where it runs, its port 6443 does not let this node in: slipway verify --network shows who reaches whom',
+    failing(node, `api-endpoint (HAProxy) reports the API server of ${list(down)} as not ready`, {
+      hint: 'if it is running, its port 6443 is blocked for this node: slipway verify --network tests connectivity',
     }),
   ];
 }

@@ -3,7 +3,7 @@ import { controlPlanes, isControlPlane, KUBECTL } from '../../components/topolog
 import { nodesFrom } from '../../view/nodes.ts';
 import { failing, list, notTried, verdict, type VerifyCheck } from './verify.ts';
 
-const hint = 'journalctl -u kube-apiserver on the host tells more; it cannot be ready before etcd is';
+const hint = 'journalctl -u kube-apiserver on the host shows details; it cannot be ready before etcd is';
 
 /** Each on its own host, so that no load balancer hides one that is broken. */
 export const apiServer: VerifyCheck = {
@@ -30,7 +30,7 @@ printf '%s\\n' "$s_said"`
   },
   quick({ cluster, states }) {
     const all = controlPlanes(cluster);
-    if (all.length === 0) return notTried('no control plane was looked at');
+    if (all.length === 0) return notTried('no control plane was checked');
     const silent = all.filter(({ name }) => nodesFrom(states[name]) === undefined);
     return verdict(
       silent.map(({ name }) => failing(name, 'the API server does not answer', { hint })),

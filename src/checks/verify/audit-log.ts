@@ -35,12 +35,12 @@ else echo silent; fi`;
       const path = logOf(flagOf(context, host, FLAG))!;
       if (said.includes('No such file'))
         return failing(host.name, `the audit log ${path} is gone`, {
-          hint: 'the API server goes on writing to a file that was deleted, until systemctl restart kube-apiserver; one control plane at a time',
+          hint: 'the API server keeps writing to the deleted file until systemctl restart kube-apiserver; one control plane at a time',
         });
       return [
         (ownPolicy ? warning : failing)(host.name, `a request is not found in the audit log ${path}`, {
           evidence: said,
-          hint: 'look at --audit-log-path and --audit-policy-file of kube-apiserver, and whether the disk is full',
+          hint: 'check --audit-log-path and --audit-policy-file of kube-apiserver, and whether the disk is full',
         }),
       ];
     });

@@ -47,16 +47,16 @@ export const certificates: VerifyCheck = {
       const hosts = ending.host === undefined ? [] : [ending.host];
       if (ending.notAfter <= context.now)
         return [
-          failing(hosts, `the certificate ${ending.name} has expired on ${date(ending.notAfter)}`, {
+          failing(hosts, `the certificate ${ending.name} expired on ${date(ending.notAfter)}`, {
             hint: ending.hint,
           }),
         ];
       const isDue = left < SOON && (ending.renewedBy ?? 0) < context.now;
-      return isDue ? [warning(hosts, `the certificate ${ending.name} ends in ${count(left, 'day')}`, { hint: ending.hint })] : [];
+      return isDue ? [warning(hosts, `the certificate ${ending.name} expires in ${count(left, 'day')}`, { hint: ending.hint })] : [];
     });
     const first = all.reduce((a, b) => (b.notAfter < a.notAfter ? b : a));
     return verdict(findings, {
-      message: `${count(all.length, 'certificate')}, the first ends in ${count(days(first), 'day')}`,
+      message: `${count(all.length, 'certificate')}, the first expires in ${count(days(first), 'day')}`,
       data: {
         certificates: all.map((ending) => ({
           host: ending.host,
@@ -105,9 +105,9 @@ function wayToRenew(
   const authority = inventory.authorities[name];
   // Another one would end at the same moment.
   if (authority !== undefined && held.notAfter >= authority.notAfter) return `slipway certs rotate-ca ${name}`;
-  if (signsElsewhere(authority)) return 'slipway certs requests writes what must be signed for it';
+  if (signsElsewhere(authority)) return 'slipway certs requests writes its certificate signing request';
   if (held.path === KUBELET_IDENTITY && held.notAfter > now)
-    return 'the kubelet renews it by itself, and has not: see kubectl get csr, then systemctl restart kubelet there';
+    return 'the kubelet has not renewed it automatically: see kubectl get csr, then systemctl restart kubelet there';
   return 'slipway certs renew';
 }
 

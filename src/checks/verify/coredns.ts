@@ -58,10 +58,10 @@ export const coredns: VerifyCheck = {
   run(context) {
     const hosts = asked(context);
     const host = hosts.find((one) => context.seen(one)!.startsWith('{')) ?? hosts.find((one) => /NotFound/.test(context.seen(one)!));
-    if (host === undefined) return notTried('no API server tells about it');
+    if (host === undefined) return notTried('no API server reports its status');
     const answer = context.seen(host)!;
     if (!answer.startsWith('{'))
-      return verdict([failing([], 'the Deployment coredns is missing in kube-system', { hint: 'slipway apply puts it back' })], {
+      return verdict([failing([], 'the Deployment coredns is missing in kube-system', { hint: 'slipway apply restores it' })], {
         message: '',
       });
     const { spec, status } = readAnswer(host.name, answer.split('\n')[0]!, deploymentSchema);
@@ -79,14 +79,14 @@ export const coredns: VerifyCheck = {
 function findingsOf({ spec: { replicas: wanted }, status }: z.infer<typeof deploymentSchema>, evidence: string): VerifyFinding[] {
   const { replicas, updatedReplicas, availableReplicas: available } = status;
   const what = `${available} of ${wanted} pods of the Deployment coredns are available`;
-  const more = { evidence, hint: 'kubectl -n kube-system logs -l k8s-app=kube-dns tells more' };
+  const more = { evidence, hint: 'kubectl -n kube-system logs -l k8s-app=kube-dns shows details' };
   if (wanted === 0)
     return [failing([], 'the Deployment coredns is scaled to 0', { hint: 'kubectl -n kube-system scale deployment coredns --replicas=2' })];
   if (available === 0) return [failing([], what, more)];
   if (updatedReplicas < replicas)
     return CRASHES.test(evidence)
-      ? [failing([], 'the new pods of the Deployment coredns end at once, as with a mistake in the Corefile; former ones answer', more)]
-      : [warning([], 'the new pods of the Deployment coredns have not yet replaced the former ones', more)];
+      ? [failing([], 'the new pods of the Deployment coredns exit immediately, possibly because of a Corefile error; the old pods still respond', more)]
+      : [warning([], 'the new pods of the Deployment coredns have not yet replaced the old ones', more)];
   return available < wanted ? [warning([], what, { evidence })] : [];
 }
 

@@ -24,8 +24,8 @@ export const dns: VerifyCheck = {
       .map(({ node, answer }) => {
         const evidence = `${node}: ${answer}`;
         if (/NXDOMAIN/.test(answer)) {
-          return failing(node, 'CoreDNS answers, but does not know a Service that was made a moment ago', {
-            hint: 'it follows the API, and should have heard of it by now: kubectl -n kube-system logs -l k8s-app=kube-dns',
+          return failing(node, 'CoreDNS answers, but does not know a newly created Service', {
+            hint: 'it watches the API and should have seen the Service by now: kubectl -n kube-system logs -l k8s-app=kube-dns',
             evidence,
           });
         }
@@ -33,12 +33,12 @@ export const dns: VerifyCheck = {
           const [server] = nameServers(cluster);
           const hint =
             server === DNS_CACHE
-              ? `${server}, the DNS cache of the node, does not answer, or cannot ask CoreDNS: kubectl -n kube-system logs dns-cache-${node}; look at the check of CoreDNS too`
-              : `the resolver ${server} does not answer: look at the checks of CoreDNS, Service addresses and the pod network`;
+              ? `${server}, the DNS cache of the node, does not answer, or cannot query CoreDNS: kubectl -n kube-system logs dns-cache-${node}; see also the CoreDNS check`
+              : `the resolver ${server} does not answer: see the checks of CoreDNS, Service addresses and the pod network`;
           return failing(node, 'pods cannot resolve the names of Services', { hint, evidence });
         }
         return failing(node, 'pods resolve the name of a Service, but do not reach it', {
-          hint: 'look at the check of Service addresses',
+          hint: 'see the check of Service addresses',
           evidence,
         });
       });
@@ -52,9 +52,9 @@ export const dns: VerifyCheck = {
           const [domain, address] = found.split('=') as [string, string];
           return warning(
             node,
-            `every name below ${domain} leads to ${address}, and pods look there first for names outside of the cluster`,
+            `every name under ${domain} resolves to ${address}, and pods search that domain first for external names`,
             {
-              hint: `take ${domain} out of the line "search" in /etc/resolv.conf there; pods that start later do not have it`,
+              hint: `remove ${domain} from the "search" line in /etc/resolv.conf on the host; this takes effect for new pods`,
             },
           );
         }),

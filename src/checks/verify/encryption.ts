@@ -14,21 +14,21 @@ export const encryption: VerifyCheck = {
   work: ({ namespace }) =>
     `${ETCDCTL} --command-timeout=10s get ${quote(`/registry/secrets/${namespace}/verify`)} --print-value-only | head -c 40 | tr -cd '[:print:]'`,
   run({ cluster, trial }) {
-    if (trial.observer === undefined) return notTried(trial.problem ?? 'there is no trial');
+    if (trial.observer === undefined) return notTried(trial.problem ?? 'the smoke test did not run');
     const said = (trial.work['encryption'] ?? '').trim();
     const provider = ENCRYPTED.exec(said)?.[1];
     if (provider !== undefined) return verdict([], { message: provider, data: { provider } });
     const hint =
       flagReplacing(cluster, 'encryption-key') !== undefined
-        ? 'in your own --encryption-provider-config, the first provider for secrets must be another than identity; then rewrite all Secrets'
-        : 'kube-apiserver needs --encryption-provider-config: slipway apply puts it back; then rewrite all Secrets';
+        ? 'in your own --encryption-provider-config, the first provider for secrets must not be identity; then rewrite all Secrets'
+        : 'kube-apiserver needs --encryption-provider-config: slipway apply restores it; then rewrite all Secrets';
     if (/^k8s/m.test(said))
-      return verdict([failing([], 'a new Secret is stored in etcd as it is, not encrypted', { hint })], { message: '' });
+      return verdict([failing([], 'a new Secret is stored in etcd unencrypted', { hint })], { message: '' });
     return verdict(
       [
         failing(trial.observer, 'the test Secret cannot be read from etcd', {
           evidence: said || 'no value',
-          hint: 'look at the check of etcd',
+          hint: 'see the etcd check',
         }),
       ],
       { message: '' },

@@ -75,7 +75,7 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
     ];
     if (views.length === 0 && findings.length === 0)
       findings.push(
-        warning([], 'no control plane tells who the members are', { hint: 'look at what the checks of the hosts and the API server say' }),
+        warning([], 'no control plane returns the etcd member list', { hint: 'see the host and API server checks' }),
       );
     const size = Math.max(0, ...(views[0]?.statuses ?? []).map(({ Status }) => Status.dbSize));
     return verdict(findings, {
@@ -122,15 +122,15 @@ function memberFindings(context: CheckContext, views: readonly { host: Host; mem
         // As many of them may be on hosts whose names are not known.
         ...(strange.length > nameless.length
           ? [
-              failing([], `etcd has the member ${list(strange)}, which is no etcd host of the cluster file`, {
-                hint: 'a member that is gone counts for the quorum: write its host to the cluster file again, and slipway remove HOST --dead takes it out',
+              failing([], `etcd has the member ${list(strange)}, which is not an etcd host in the cluster file`, {
+                hint: 'a lost member still counts toward quorum: add its host back to the cluster file, then run slipway remove HOST --dead',
               }),
             ]
           : []),
         ...(learners.length > 0
           ? [
               warning([], `${list(learners)} is a learner: it does not count for the quorum yet`, {
-                hint: 'slipway apply goes on with its promotion',
+                hint: 'slipway apply resumes its promotion',
               }),
             ]
           : []),
@@ -152,7 +152,7 @@ function statusFindings(statuses: Statuses): VerifyFinding[] {
     ...(errors.length > 0
       ? [
           failing([], `etcd at ${Endpoint} says: ${errors.join(', ')}`, {
-            hint: 'after NOSPACE: slipway repair makes room, and has it take writes again',
+            hint: 'after NOSPACE: slipway repair frees space and re-enables writes',
           }),
         ]
       : []),
@@ -173,6 +173,6 @@ function statusFindings(statuses: Statuses): VerifyFinding[] {
       failing([], 'etcd has no leader', { hint: 'more than half of the members must be up and reach each other on port 2380' }),
     ];
   if (leaders.size > 1)
-    return [...findings, failing([], 'the etcd members do not agree on their leader', { hint: 'look at their logs: journalctl -u etcd' })];
+    return [...findings, failing([], 'the etcd members do not agree on their leader', { hint: 'check their logs: journalctl -u etcd' })];
   return findings;
 }

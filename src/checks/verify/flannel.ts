@@ -146,7 +146,7 @@ function judge(view: View, all: Together, context: CheckContext): VerifyFinding[
         hint: `flanneld gets it from ${leasesInEtcd(context.cluster) ? 'etcd' : 'the controller manager, as the node’s pod CIDR'}: journalctl -u flanneld; if the file was deleted, slipway repair`,
       }),
     ];
-  const hint = 'flanneld puts it back when it is restarted: systemctl restart flanneld';
+  const hint = 'flanneld restores it on restart: systemctl restart flanneld';
   if (device !== undefined && !/[<,]UP[,>]/.test(view.device))
     return [
       failing(
@@ -172,7 +172,7 @@ function judge(view: View, all: Together, context: CheckContext): VerifyFinding[
   const names = (views: readonly View[]): string => list(views.map(({ host, subnet }) => `${host.name} (${subnet})`));
   return [
     ...(withoutRoute.length > 0 ? [failing(name, `no route to the pods of ${names(withoutRoute)}`, { hint })] : []),
-    ...(astray.length > 0 ? [failing(name, `the route to the pods of ${names(astray)} is not that of ${backend}`, { hint })] : []),
+    ...(astray.length > 0 ? [failing(name, `the route to the pods of ${names(astray)} is not a ${backend} route`, { hint })] : []),
     ...(withoutPeer.length > 0
       ? [failing(name, `${device} does not know the address of ${list(withoutPeer.map(({ host }) => host.name))}`, { hint })]
       : []),

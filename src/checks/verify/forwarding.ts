@@ -55,13 +55,13 @@ ${SYSCTLS}`;
 function judgeForwarding(host: string, rules: string, { podCidr, mode }: { podCidr: string; mode: 'scoped' | 'accept' }): VerifyFinding[] {
   const lines = rules.split('\n');
   const policy = /^-P FORWARD (\w+)$/m.exec(rules)?.[1];
-  const hint = 'systemctl restart slipway-forwarding puts the rules back; find out who removed them';
+  const hint = 'systemctl restart slipway-forwarding restores the rules; find out who removed them';
   const drops = policy === 'ACCEPT' ? '' : `, and the policy of FORWARD is ${policy ?? 'unknown'}: pod traffic is dropped`;
   if (policy === undefined)
     return [
-      failing(host, 'iptables does not tell the rules of FORWARD', {
+      failing(host, 'iptables cannot list the FORWARD rules', {
         evidence: `${host}: ${rules.trim()}`,
-        hint: 'is iptables installed, and can it be run? slipway repair installs it where it is gone',
+        hint: 'is iptables installed, and can it be run? slipway repair installs it if it is missing',
       }),
     ];
   if (mode === 'accept') return policy === 'ACCEPT' ? [] : [failing(host, `the policy of FORWARD is ${policy}, not ACCEPT`, { hint })];

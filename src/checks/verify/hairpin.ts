@@ -18,9 +18,9 @@ export const hairpin: VerifyCheck = {
       ok && answer === trial.pods[node]!.name
         ? []
         : [
-            failing(node, ok ? 'a Service for the own node leads to another one' : 'a pod here does not reach itself through its Service', {
+            failing(node, ok ? 'a node-local Service routes to another node' : 'a pod here does not reach itself through its Service', {
               hint: ok
-                ? 'kube-proxy does not heed internalTrafficPolicy: look at its check'
+                ? 'kube-proxy ignores internalTrafficPolicy: see its check'
                 : 'the bridge needs hairpin mode (/etc/cni/net.d), and net.bridge.bridge-nf-call-iptables must be 1',
               evidence: `${node} to ${trial.services?.self}: ${answer}`,
             }),

@@ -25,11 +25,11 @@ export function healthFindings(context: CheckContext, component: string, hosts =
     if (said === undefined || said.startsWith('HTTP 200')) return [];
     const [first = '', ...rest] = said.split(/\n(?=@)/)[0]!.split('\n');
     const what = first.startsWith('HTTP ')
-      ? `${component} says that it is not well (${first})`
+      ? `${component} reports that it is unhealthy (${first})`
       : `${component} does not answer its health probe`;
     return [
       failing(host.name, what, {
-        hint: `journalctl -u ${component} on the host tells more`,
+        hint: `journalctl -u ${component} on the host shows details`,
         evidence: `${host.name}: ${[first, ...rest].slice(0, 5).join(' ')}`,
       }),
     ];

@@ -29,7 +29,7 @@ export const hostPort: VerifyCheck = {
       .filter(({ ok, answer, to }) => !ok || answer !== to)
       .map(({ from, to, answer }) =>
         failing(nodeOf.get(to) ?? [], "a pod's hostPort is not reached from another host", {
-          hint: 'the CNI plugin portmap makes it (chains CNI-HOSTPORT-* of the table nat), and the way to it is forwarded: look at the forwarding check; what filters between the hosts must let the first free TCP port from 20000 through for this check',
+          hint: 'the CNI plugin portmap implements it (chains CNI-HOSTPORT-* in the nat table), and the traffic is forwarded: see the forwarding check; firewalls between the hosts must allow the first free TCP port from 20000 for this check',
           evidence: `${from} to the port of ${to}: ${answer}`,
         }),
       );

@@ -10,7 +10,7 @@ export const hosts: VerifyCheck = {
       ...unread.map(({ host: { name }, ...rest }) => ({ name, ...rest })),
       ...Object.entries(unreachable).map(([name, why]) => ({ name, why })),
     ];
-    const findings = silent.map(({ name, why, hint = 'is it up, and does the network to it work?' }: Silent) =>
+    const findings = silent.map(({ name, why, hint = 'check that it is up and reachable' }: Silent) =>
       failing(name, withoutName(why, name), { hint }),
     );
     // To such a host certificates are not valid yet, or no more, and nothing else says why. A run has looked before it began.

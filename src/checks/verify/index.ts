@@ -168,7 +168,7 @@ interface Looked {
 function answer(check: VerifyCheck, looked: Looked): Answer {
   const { context, seen, trial } = looked;
   const blind = check.probe !== undefined && !context.cluster.hosts.some((host) => seen.output[host.name]?.[check.id] !== undefined);
-  if (blind) return say(check, notTried('no host that could tell was reached'), context);
+  if (blind) return say(check, notTried('no relevant host was reachable'), context);
   const known: CheckContext = {
     ...context,
     seen: (host) => seen.output[host.name]?.[check.id],
@@ -209,7 +209,7 @@ function withUnseen(result: CheckResult, hosts: readonly string[]): CheckResult 
   const unseen = hosts.filter((host) => !found.has(host));
   return unseen.length === 0 || result.ok === 'untried'
     ? result
-    : { ...result, message: `${result.message}; not looked at: ${list(unseen)}`, unseen };
+    : { ...result, message: `${result.message}; not checked: ${list(unseen)}`, unseen };
 }
 
 function say({ id, title }: VerifyCheck, result: CheckResult, { emit }: VerifyContext): Answer {

@@ -41,7 +41,7 @@ const runtimeFindings = (context: CheckContext): VerifyFinding[] =>
     .map(({ name }) => {
       const { unit } = containerdPlace(context.facts[name]!);
       return failing(name, 'containerd does not answer', {
-        hint: `journalctl -u ${unit} on the host tells more; pods go on running through systemctl restart ${unit}`,
+        hint: `journalctl -u ${unit} on the host shows details; pods keep running during systemctl restart ${unit}`,
       });
     });
 
@@ -53,8 +53,8 @@ const forgottenFindings = (context: CheckContext): VerifyFinding[] =>
       return isPodName(pod) ? pod : uid!;
     });
     if (pods.length === 0) return [];
-    return warning(host.name, `containerd has forgotten containers that still run, perhaps beside new ones: ${several(pods, 'pods')}`, {
-      hint: 'kubectl delete pod ends old and new ones',
+    return warning(host.name, `containerd has lost track of running containers, which may now be duplicated: ${several(pods, 'pods')}`, {
+      hint: 'kubectl delete pod stops both the old and the new containers',
     });
   });
 
@@ -63,7 +63,7 @@ const logFindings = (context: CheckContext): VerifyFinding[] =>
   asked(context)
     .filter((host) => context.seen(host)!.startsWith('HTTP 200') && context.seen(host)!.includes(UNLINKED))
     .map(({ name }) =>
-      warning(name, `${LOG_LINKS} is gone, where collectors look for the logs of pods`, {
+      warning(name, `${LOG_LINKS} is missing, so log collectors cannot find pod logs`, {
         hint: `mkdir ${LOG_LINKS}: each container gets its link there when it starts next`,
       }),
     );

@@ -95,10 +95,10 @@ function leaseFindings(context: CheckContext, component: Leading): VerifyFinding
   // Without an answer the API server is to blame, which has a check of its own.
   if (!asked(context).some((host) => /@lease .*(?:\{|NotFound)/.test(context.seen(host)!))) return [];
   const lease = leaseOf(context);
-  const hint = `journalctl -u ${component} on the host tells more`;
-  if (!lease) return [failing([], `no ${component} leads: nobody has ever taken its lease`, { hint })];
-  if (lease.holder === '') return [failing([], `no ${component} leads: the last one gave its lease back when it was stopped`, { hint })];
+  const hint = `journalctl -u ${component} on the host shows details`;
+  if (!lease) return [failing([], `${component} has no leader: its lease was never acquired`, { hint })];
+  if (lease.holder === '') return [failing([], `${component} has no leader: the last one released its lease when it was stopped`, { hint })];
   if (lease.age > leaseSeconds(context.cluster, component) || lease.lost)
-    return [failing([], `no ${component} leads: ${holderOf(context)!} renewed its lease ${lease.age} s ago for the last time`, { hint })];
+    return [failing([], `${component} has no leader: ${holderOf(context)!} last renewed its lease ${lease.age} s ago`, { hint })];
   return [];
 }

@@ -32,9 +32,9 @@ ${KUBECTL} -n kube-system logs -l k8s-app=metrics-server --tail=5 --request-time
   run(context) {
     const hosts = asked(context);
     const host = hosts.find((one) => context.seen(one)!.startsWith('{')) ?? hosts[0];
-    if (host === undefined) return notTried('no API server tells about it');
+    if (host === undefined) return notTried('no API server reports its status');
     const [said = '', log = ''] = context.seen(host)!.split('\n@log\n');
-    const hint = 'kubectl -n kube-system logs -l k8s-app=metrics-server tells more; it must reach port 10250 of every node';
+    const hint = 'kubectl -n kube-system logs -l k8s-app=metrics-server shows details; it must reach port 10250 of every node';
     if (!said.startsWith('{'))
       return verdict([failing([], `the metrics API does not answer: ${said.split('\n').at(-1)!}`, { hint, evidence: log.trim() })], {
         message: '',
@@ -43,7 +43,7 @@ ${KUBECTL} -n kube-system logs -l k8s-app=metrics-server --tail=5 --request-time
     const nodes = context.cluster.hosts.filter(isNode);
     const unknown = nodes.filter(({ name }) => !known.has(name)).map(({ name }) => name);
     return verdict(
-      unknown.length === 0 ? [] : [failing(unknown, 'metrics-server has nothing of the node', { hint, evidence: log.trim() })],
+      unknown.length === 0 ? [] : [failing(unknown, 'metrics-server has no metrics for the node', { hint, evidence: log.trim() })],
       {
         message: `${nodes.length - unknown.length} of ${count(nodes.length, 'node')}`,
       },

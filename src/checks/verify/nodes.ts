@@ -43,7 +43,7 @@ s_unready() { { s_ours; echo "$s_seen"; } | awk 'NF == 1 { ours[$1] } $1 == "rea
 
 function judge(context: VerifyContext, registered: Nodes | undefined): CheckResult {
   const { cluster, leftOut, unread } = context;
-  if (registered === undefined) return notTried('no API server tells about its nodes');
+  if (registered === undefined) return notTried('no API server lists the nodes');
   const found = [...registered.values()];
   // A host that does not answer has a node all the same, which is found by its name unless only the host could tell that.
   const expected = [...cluster.hosts, ...unread.map(({ host }) => host).filter(({ named }) => named)].filter(isNode);
@@ -55,7 +55,7 @@ function judge(context: VerifyContext, registered: Nodes | undefined): CheckResu
     const node = registered.get(name);
     if (!node)
       return [
-        failing(name, 'the node is not registered', { hint: 'the kubelet registers its node: look at what the units check says about it' }),
+        failing(name, 'the node is not registered', { hint: 'the kubelet registers its node: see the units check' }),
       ];
     const ready =
       node.ready === 'True'
@@ -65,12 +65,12 @@ function judge(context: VerifyContext, registered: Nodes | undefined): CheckResu
               name,
               `the node is ${node.ready === 'False' ? 'NotReady' : 'Unknown: its kubelet has stopped reporting'}${node.why && node.ready === 'False' ? ` (${node.why})` : ''}`,
               {
-                hint: 'the kubelet says why: journalctl -u kubelet on the host',
+                hint: 'see the kubelet log: journalctl -u kubelet on the host',
               },
             ),
           ];
     const doubts = [
-      ...node.troubles.map((trouble) => warning(name, trouble, { hint: 'kubectl describe node tells more' })),
+      ...node.troubles.map((trouble) => warning(name, trouble, { hint: 'kubectl describe node shows details' })),
       ...(node.cordoned ? [warning(name, 'the node is cordoned: it gets no new pods', { hint: `kubectl uncordon ${name}` })] : []),
     ];
     return node.version === version
@@ -78,7 +78,7 @@ function judge(context: VerifyContext, registered: Nodes | undefined): CheckResu
       : [
           ...ready,
           failing(name, `the kubelet is ${node.version ?? 'of an unknown version'}, not ${version}`, {
-            hint: context.versionHint ?? 'slipway apply delivers and restarts it',
+            hint: context.versionHint ?? 'slipway apply installs and restarts it',
           }),
         ];
   });

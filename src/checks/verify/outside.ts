@@ -24,7 +24,7 @@ export const outside: VerifyCheck = {
       .filter(({ ok }) => !ok)
       .map(({ node, to, answer }) =>
         failing(node, `a pod here does not reach ${to}, the name server of its node`, {
-          hint: "what pods send leaves with the address of their node (flannel's rules in POSTROUTING), and the way is forwarded: look at the forwarding check",
+          hint: "outbound pod traffic uses the address of the node (flannel's rules in POSTROUTING), and is forwarded: see the forwarding check",
           evidence: `${node} to ${to}, UDP port 53: ${answer}`,
         }),
       );

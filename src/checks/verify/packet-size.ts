@@ -25,7 +25,7 @@ export const packetSize: VerifyCheck = {
       if (lost.length === 0) return [];
       return [
         failing(from, `small packets reach ${list(lost.map(({ to }) => `the pod on ${nodeOf(to)}`))}, large ones do not`, {
-          hint: `the network between the hosts carries smaller packets than their interfaces say: give the interfaces the right MTU${otherwise}`,
+          hint: `the network between the hosts has a smaller MTU than their interfaces: correct the interface MTU${otherwise}`,
           evidence: lost
             .slice(0, 3)
             .map(({ to, answer }) => `${from} to ${nodeOf(to)}: ${answer}`)

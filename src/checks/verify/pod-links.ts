@@ -6,8 +6,8 @@ import { LOOSE_PODS_PROBE, loosePods } from '../../view/loose-pods.ts';
 import { asked } from './health.ts';
 import { failing, verdict, type VerifyCheck } from './verify.ts';
 
-const REPAIR = 'slipway repair mends that, and the pods go on running';
-const DELETE = 'kubectl delete pod: the one in its place gets another address';
+const REPAIR = 'slipway repair fixes this while the pods keep running';
+const DELETE = 'kubectl delete pod: the replacement pod gets a new address';
 
 const LOSSES = {
   unplugged: { what: `cut off from the bridge ${BRIDGE}`, hint: REPAIR },

@@ -27,7 +27,7 @@ function judge(trial: Trial): CheckResult {
   const findings: VerifyFinding[] = deaf.map((node) => {
     const { answer } = trial.calls[node]!.find(({ kind, ok }) => kind === 'host' && !ok)!;
     return failing(node, 'the host does not reach its own pod', {
-      hint: 'look at the bridge cni0 and the INPUT and OUTPUT rules of the host',
+      hint: 'check the bridge cni0 and the INPUT and OUTPUT rules of the host',
       evidence: `${node} to ${trial.pods[node]!.address}: ${answer}`,
     });
   });
@@ -40,7 +40,7 @@ function judge(trial: Trial): CheckResult {
     const own = between.filter(({ from, to }) => from === node || to === node);
     return own.length > 0 && own.every(({ from, to }) => isBad(from, to));
   });
-  const hint = 'look at the forwarding and flannel checks of these hosts; between hosts, UDP port 8472 (vxlan) must pass';
+  const hint = 'see the forwarding and flannel checks of these hosts; between hosts, UDP port 8472 (vxlan) must pass';
   const evidenceOf = (calls: typeof bad): string =>
     calls
       .slice(0, 4)

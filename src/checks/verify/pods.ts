@@ -8,24 +8,24 @@ const signs: readonly (readonly [RegExp, string])[] = [
   [NEVER_PULLED, imageWithheld('image-coredns')],
   [
     /cni|network plugin|failed to set up(?: pod)? network/i,
-    'the pod network cannot be set up: look at flanneld and /etc/cni/net.d on the host; slipway repair puts back what was deleted',
+    'the pod network cannot be set up: check flanneld and /etc/cni/net.d on the host; slipway repair restores deleted files',
   ],
   [
     /: ContainerCreating$/,
-    'its kubelet is at work on it: on a host that is only slow, slipway verify --wait 300 gives it time; else see journalctl -u kubelet there',
+    'the kubelet is still starting it: on a slow host, use slipway verify --wait 300; otherwise see journalctl -u kubelet there',
   ],
-  [/does not run/, 'look at what the units check says'],
+  [/does not run/, 'see the units check'],
 ];
 
 function findingOf(node: string, problem: string): VerifyFinding {
   // Nothing is wrong with it, and a pod that would get in takes the place of somebody's.
   if (/OutOfpods/.test(problem))
-    return warning(node, 'it has as many pods as its kubelet takes, so none was tried there', {
-      hint: 'more nodes make room, or the kubelet’s flag max-pods',
+    return warning(node, 'the node is at its pod limit, so no test pod was started', {
+      hint: 'add nodes, or raise the kubelet’s max-pods flag',
     });
   if (problem.startsWith(FOREIGN_ADDRESS))
     return failing(node, problem, { hint: 'check which file comes first in /etc/cni/net.d on the host' });
-  const hint = signs.find(([pattern]) => pattern.test(problem))?.[1] ?? 'the kubelet says why: journalctl -u kubelet on the host';
+  const hint = signs.find(([pattern]) => pattern.test(problem))?.[1] ?? 'see the kubelet log: journalctl -u kubelet on the host';
   return failing(node, `no pod starts: ${problem}`, { hint });
 }
 
@@ -34,7 +34,7 @@ const refusals: readonly (readonly [RegExp, string])[] = [
   [DENIED, EXEMPT],
   [
     /failed calling webhook/,
-    'that admission webhook does not answer, and lets no pod in meanwhile: mend its backend, or delete its configuration',
+    'that admission webhook does not respond and blocks all new pods: fix its backend, or delete its configuration',
   ],
 ];
 
@@ -47,13 +47,13 @@ export const pods: VerifyCheck = {
     if (unread.length === 0 && !cluster.hosts.some(isNode)) return notTried('no node is installed yet');
     if (trial.problem === UNANSWERED) return notTried(UNANSWERED);
     if (trial.problem === PULLS) {
-      const hint = 'see with pods of your own that they start, and reach each other, Services and DNS';
-      return verdict([warning([], `${PULLS}, so all checks that need the trial are left out`, { hint })], { message: '' });
+      const hint = 'check with your own pods that they start and can reach each other, Services and DNS';
+      return verdict([warning([], `${PULLS}, so all checks that need the smoke test are skipped`, { hint })], { message: '' });
     }
     if (trial.observer === undefined) {
       const hint =
-        refusals.find(([pattern]) => pattern.test(trial.evidence ?? ''))?.[1] ?? 'look at what the checks of the API server and etcd say';
-      return verdict([failing([], trial.problem ?? 'there is no trial', { hint, evidence: trial.evidence })], { message: '' });
+        refusals.find(([pattern]) => pattern.test(trial.evidence ?? ''))?.[1] ?? 'see the API server and etcd checks';
+      return verdict([failing([], trial.problem ?? 'the smoke test did not run', { hint, evidence: trial.evidence })], { message: '' });
     }
     const findings = Object.entries(trial.pods).flatMap(([node, { problem }]) => (problem === undefined ? [] : [findingOf(node, problem)]));
     return verdict(findings, { message: `on ${Object.keys(trial.pods).length} of ${count(Object.keys(trial.pods).length, 'node')}` });

@@ -38,7 +38,7 @@ export const privileged: VerifyCheck = {
     });
   },
   run({ trial, cluster }) {
-    if (trial.observer === undefined) return notTried(trial.problem ?? 'there is no trial');
+    if (trial.observer === undefined) return notTried(trial.problem ?? 'the smoke test did not run');
     const said = trial.work['privileged'] ?? '';
     const here = answerOf(said, 'here');
     if (here === undefined) return notTried(trial.problem ?? 'no pod runs');
@@ -48,7 +48,7 @@ export const privileged: VerifyCheck = {
         ? []
         : [
             here.ok
-              ? failing(node ?? [], `a privileged pod does not start: ${unquoted(why ?? '') || 'nothing is known of it'}`, {
+              ? failing(node ?? [], `a privileged pod does not start: ${unquoted(why ?? '') || 'no status is available'}`, {
                   hint: whyNoPause(why ?? ''),
                 })
               : notMade(here.text),
@@ -64,16 +64,16 @@ export const privileged: VerifyCheck = {
 function notMade(text: string): VerifyFinding {
   // That is what its administrator wants, and no fault.
   if (DENIED.test(text))
-    return warning([], 'a policy of the cluster admits no privileged pod, so none was tried', { hint: EXEMPT, evidence: text });
+    return warning([], 'a policy of the cluster admits no privileged pod, so none was tested', { hint: EXEMPT, evidence: text });
   if (NEVER.test(text))
-    return failing([], 'the API server takes no privileged pod, in no namespace', {
-      hint: 'kube-apiserver needs --allow-privileged=true: slipway apply puts it back',
+    return failing([], 'the API server rejects privileged pods in all namespaces', {
+      hint: 'kube-apiserver needs --allow-privileged=true: slipway apply restores it',
       evidence: text,
     });
-  return failing([], 'a privileged pod cannot be made in a namespace that allows it', {
+  return failing([], 'a privileged pod cannot be created in a namespace that allows it', {
     hint: REFUSED.test(text)
-      ? 'PodSecurity does not heed the label pod-security.kubernetes.io/enforce: look at --admission-control-config-file of kube-apiserver'
-      : 'look at what the API server says, and at webhooks that admit pods',
+      ? 'PodSecurity ignores the label pod-security.kubernetes.io/enforce: check --admission-control-config-file of kube-apiserver'
+      : 'check the API server’s response and the admission webhooks for pods',
     evidence: text,
   });
 }
@@ -83,13 +83,13 @@ function notRefused({ ok, text }: Answer): VerifyFinding[] {
   if (REFUSED.test(text) || NEVER.test(text)) return [];
   if (ok)
     return [
-      failing([], 'a namespace without labels takes a privileged pod: Pod Security is not enforced', {
-        hint: 'kube-apiserver needs --admission-control-config-file with the defaults of PodSecurity: slipway apply puts both back',
+      failing([], 'a namespace without labels accepts a privileged pod: Pod Security is not enforced', {
+        hint: 'kube-apiserver needs --admission-control-config-file with the defaults of PodSecurity: slipway apply restores both',
       }),
     ];
   return [
-    failing([], 'a namespace without labels refuses a privileged pod for another reason than Pod Security', {
-      hint: 'look at what the API server says, and at webhooks that admit pods',
+    failing([], 'a namespace without labels refuses a privileged pod for a reason other than Pod Security', {
+      hint: 'check the API server’s response and the admission webhooks for pods',
       evidence: text,
     }),
   ];

@@ -89,7 +89,7 @@ async function probeHost(
     // It only looks, so it can be done again: somebody may have ended it.
     if (attempt === 2)
       throw new Error(
-        `looking at ${host.name} ended early (exit code ${result.code})${result.stderr === '' ? '' : `: ${result.stderr.trim().slice(-300)}`}`,
+        `the inspection of ${host.name} ended early (exit code ${result.code})${result.stderr === '' ? '' : `: ${result.stderr.trim().slice(-300)}`}`,
       );
   }
 }

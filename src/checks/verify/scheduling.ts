@@ -5,7 +5,7 @@ import { CONTAINER_STATE, failing, MESSAGE, notTried, unquoted, verdict, type Ve
 
 /** One that may do nothing says that it is well. An API server makes the roles of Kubernetes anew when it starts. */
 const whoDoesIt = (component: string): string =>
-  `${component} does it: look at its check, and at journalctl -u ${component}; where that says "forbidden", restart one kube-apiserver, which puts its roles back`;
+  `${component} is responsible: see its check and journalctl -u ${component}; if the log says "forbidden", restart one kube-apiserver to restore its roles`;
 
 /** The whole way of a workload: Deployment, ReplicaSet, Pod (controller manager), node (scheduler), container (kubelet). */
 export const scheduling: VerifyCheck = {
@@ -16,7 +16,7 @@ export const scheduling: VerifyCheck = {
   ${KUBECTL} -n ${quote(namespace)} get deployment/scheduled --request-timeout=10s -o go-template='{{range .status.conditions}}{{if eq .type "ReplicaFailure"}}denied${MESSAGE}{{"\\n"}}{{end}}{{end}}'
 ${KUBECTL} -n ${quote(namespace)} get pods -l app=scheduled --request-timeout=10s -o go-template='{{range .items}}pod {{with .spec.nodeName}}{{.}}{{else}}-{{end}} {{urlquery .status.phase}}{{range .status.conditions}}{{if and (eq .type "PodScheduled") (eq .status "False")}}${MESSAGE}{{end}}{{end}}{{range .status.containerStatuses}}${CONTAINER_STATE}{{end}}{{"\\n"}}{{end}}'`,
   run({ trial }) {
-    if (trial.observer === undefined) return notTried(trial.problem ?? 'there is no trial');
+    if (trial.observer === undefined) return notTried(trial.problem ?? 'the smoke test did not run');
     const lines = (trial.work['scheduling'] ?? '').trim().split('\n').map(unquoted);
     const [, node, why = ''] = lines.map((line) => /^pod (\S+) (.*)$/.exec(line)).find((match) => match !== null) ?? [];
     if (lines.includes('available')) return verdict([], { message: `on ${node ?? 'a node'}` });
@@ -25,7 +25,7 @@ ${KUBECTL} -n ${quote(namespace)} get pods -l app=scheduled --request-timeout=10
     if (node === undefined && denied !== undefined && !/cannot create resource/.test(denied))
       return verdict([failing([], 'the cluster admits no pod of a Deployment', { hint: EXEMPT, evidence: denied })], { message: '' });
     if (node === undefined)
-      return verdict([failing([], 'nobody makes the pods of a Deployment', { hint: whoDoesIt('kube-controller-manager') })], {
+      return verdict([failing([], 'the pods of a Deployment are not created', { hint: whoDoesIt('kube-controller-manager') })], {
         message: '',
       });
     if (node === '-') {
@@ -34,8 +34,8 @@ ${KUBECTL} -n ${quote(namespace)} get pods -l app=scheduled --request-timeout=10
         [
           failing(
             [],
-            refused ? `no node takes a pod: ${why.replace(/^Pending */, '')}` : 'nobody chooses a node for the pod of a Deployment',
-            { hint: refused ? 'look at the nodes: kubectl describe nodes' : whoDoesIt('kube-scheduler') },
+            refused ? `no node accepts a pod: ${why.replace(/^Pending */, '')}` : 'the pod of a Deployment is not scheduled',
+            { hint: refused ? 'check the nodes: kubectl describe nodes' : whoDoesIt('kube-scheduler') },
           ),
         ],
         { message: '' },

@@ -12,7 +12,7 @@ export const services: VerifyCheck = {
       own.filter(({ kind }) => kind === 'service' || kind === 'host-service').map((call) => ({ node, ...call })),
     );
     if (calls.length === 0) return notTried('no pod runs');
-    const hint = 'kube-proxy makes them work: look at its check, and at the pod network';
+    const hint = 'kube-proxy implements Services: see its check and the pod network check';
     const findings: VerifyFinding[] = calls
       .filter(({ ok }) => !ok)
       .map(({ node, kind, answer }) =>

@@ -21,7 +21,7 @@ export const UNANSWERED = 'no control plane answers';
 export const DENIED = /denied (the )?request/;
 
 export const EXEMPT =
-  'exempt namespaces with the label slipway.dev/verify from that policy: they are there for some seconds, to try the cluster out';
+  'exempt namespaces with the label slipway.dev/verify from that policy: they exist for a few seconds, for the smoke test';
 
 /** That plugin overwrites `imagePullPolicy: Never`, and no registry has the tags under which nodes keep our images. */
 export const alwaysPulls = ({ cluster }: VerifyContext): boolean =>
@@ -45,7 +45,7 @@ export function imageWithheld(name: string): string {
 
 /** The hint for a pod of the image pause that does not start. */
 export const whyNoPause = (state: string): string =>
-  NEVER_PULLED.test(state) ? imageWithheld('image-pause') : 'the kubelet says why: journalctl -u kubelet on the node';
+  NEVER_PULLED.test(state) ? imageWithheld('image-pause') : 'see the kubelet log: journalctl -u kubelet on the node';
 
 const PORT = 8080;
 /** Seconds that a pod may need to start when everything works. */
@@ -135,7 +135,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
   };
   const giveUp = setTimeout(
     () => {
-      problem = `the trial on ${observer.name} does not come to an end`;
+      problem = `the smoke test on ${observer.name} did not finish`;
       stop();
     },
     (2 * (patience + grace) + takeover + DNS_PATIENCE + GIVE_UP + nodes.length) * 1000,
@@ -163,7 +163,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
       return {
         ...trial,
         observer: undefined,
-        problem: problem ?? 'the trial ended early',
+        problem: problem ?? 'the smoke test ended early',
         evidence: said.slice(0, 2).join('\n'),
         pods,
         calls: {},
@@ -307,7 +307,7 @@ export function readPods(printed: readonly string[], pods: Record<string, TrialP
   );
   for (const [node, { name, address, problem }] of Object.entries(pods)) {
     const event = events.get(name);
-    if (address === undefined && problem === undefined) pods[node] = { name, problem: 'it was not made' };
+    if (address === undefined && problem === undefined) pods[node] = { name, problem: 'it was not created' };
     // Only where the pod itself gives no more than a reason.
     else if (event !== undefined && /^\w*(: \w+)?$/.test(problem ?? ' ')) pods[node] = { name, problem: `${problem}: ${event}` };
   }

@@ -115,14 +115,14 @@ interface Sign {
 const signs: readonly Sign[] = [
   {
     pattern: /had data of etcd, and has none/,
-    hint: 'mount the disk with its data: etcd starts then by itself; its log tells what to do when they are gone',
+    hint: 'mount the data disk and etcd starts automatically; its log explains what to do if the data is lost',
   },
   {
     pattern: /has turned away pods that were ready/,
-    hint: 'they do not fit the node any more, and those of the next may not either: reserve less, or drain nodes before their turn',
+    hint: 'the pods no longer fit on the node, and the next node may be affected too: reserve less, or drain each node before it is updated',
   },
   { pattern: /no space left on device/i, hint: 'a file system is full: df -h, df -i' },
-  { pattern: /read-only file system/i, hint: 'a file system has become read-only: dmesg tells why' },
+  { pattern: /read-only file system/i, hint: 'a file system has become read-only: dmesg shows why' },
   {
     pattern: /too many open files|inotify_init/i,
     hint: 'inotify instances or file handles have run out: sysctl fs.inotify.max_user_instances',
@@ -130,33 +130,33 @@ const signs: readonly Sign[] = [
   { pattern: /address already in use/i, hint: 'another process has the port: ss -tlnp' },
   {
     pattern: /certificate has expired or is not yet valid/i,
-    hint: 'a certificate has ended, or the clock is wrong: timedatectl, then slipway apply',
+    hint: 'a certificate has expired, or the clock is wrong: timedatectl, then slipway apply',
   },
   {
     pattern: /x509|tls: (?:bad|unknown) certificate|certificate signed by unknown authority|private key does not match/i,
-    hint: 'certificates do not fit together: slipway apply issues and delivers them anew',
+    hint: 'certificates do not match: slipway apply reissues and installs them',
   },
   {
     pattern: /no configuration has been provided|unable to load in-cluster configuration/,
-    hint: `with a --config of yours, --kubeconfig does not count: that file needs clientConnection.kubeconfig, ${SCHEDULER_KUBECONFIG} for kube-scheduler and ${PROXY_KUBECONFIG} for kube-proxy`,
+    hint: `with a custom --config, --kubeconfig is ignored: that file needs clientConnection.kubeconfig, ${SCHEDULER_KUBECONFIG} for kube-scheduler and ${PROXY_KUBECONFIG} for kube-proxy`,
   },
   {
     pattern:
       /unknown flag|unknown shorthand flag|failed to parse|failed validate|invalid (?:configuration|value|argument)|error unmarshall?ing|strict decoding error|couldn't (?:load|parse)/i,
-    hint: 'its settings cannot be read: look at components.*.args in the cluster file, then slipway apply',
+    hint: 'its settings cannot be read: check components.*.args in the cluster file, then slipway apply',
   },
-  { pattern: /exec format error|status=203\/EXEC/i, hint: 'its binary cannot be run: slipway apply delivers it anew' },
+  { pattern: /exec format error|status=203\/EXEC/i, hint: 'its binary cannot be run: slipway apply reinstalls it' },
   { pattern: /swap/i, hint: 'swap is on: swapoff -a, and take it out of /etc/fstab' },
   // Its fence has killed it, not the kernel.
-  { pattern: /the API server starts when it does/, hint: 'mend etcd: the API server starts by itself then' },
-  { pattern: /status=137|signal=?9|killed, status=9|oom[- ]kill/i, hint: 'it was killed, perhaps for want of memory: dmesg | grep -i oom' },
+  { pattern: /the API server starts when it does/, hint: 'fix etcd: the API server then starts automatically' },
+  { pattern: /status=137|signal=?9|killed, status=9|oom[- ]kill/i, hint: 'it was killed, possibly for lack of memory: dmesg | grep -i oom' },
   {
     pattern: /127\.0\.0\.1:2379.*(?:refused|deadline)|(?:refused|deadline).*127\.0\.0\.1:2379/i,
     hint: 'etcd on this host does not answer: systemctl status etcd',
   },
   {
     pattern: /127\.0\.0\.1:6444.*(?:refused|EOF|deadline|timeout)/i,
-    hint: 'the way to the API is broken: systemctl status api-endpoint here, kube-apiserver on the control planes',
+    hint: 'the API is unreachable: systemctl status api-endpoint here, kube-apiserver on the control planes',
   },
   {
     pattern: /127\.0\.0\.1:6443.*(?:refused|EOF|deadline|timeout)/i,
@@ -165,11 +165,11 @@ const signs: readonly Sign[] = [
   { pattern: /containerd\.sock/i, hint: 'containerd does not answer: systemctl status containerd' },
   {
     pattern: /no such file or directory/i,
-    hint: 'a file is missing: slipway apply puts back what belongs to the cluster; one that a flag of yours names is yours to bring, and not to /root, /home or /tmp',
+    hint: 'a file is missing: slipway apply restores managed files; you must provide any file named by a custom flag, outside /root, /home or /tmp',
   },
   {
     pattern: /permission denied/i,
-    hint: 'it may not read a file: slipway apply mends modes and owners of its own; one that a flag of yours names must belong to the daemon’s user, and not lie in /root or /home',
+    hint: 'it cannot read a file: slipway apply fixes modes and owners of managed files; a file named by a custom flag must belong to the daemon’s user and be outside /root and /home',
   },
   { pattern: /unauthorized|forbidden/i, hint: 'the API refuses its identity: slipway apply renews certificates and permissions' },
 ];

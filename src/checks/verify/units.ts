@@ -81,15 +81,15 @@ function judge(host: Host, names: readonly string[], { before, after, logs }: Lo
     const lines = stopped ? lastWords(log) : relevantLines(log);
     const evidence = lines.length > 0 ? [`${host.name} ${name}:`, ...lines.map((line) => `  ${line}`)].join('\n') : undefined;
     const hint = stopped
-      ? `somebody stopped it: slipway apply starts it again, as does systemctl start ${name}`
-      : (hintFor(lines) ?? `journalctl -u ${name} on the host tells more`);
+      ? `it was stopped manually: start it with slipway apply or systemctl start ${name}`
+      : (hintFor(lines) ?? `journalctl -u ${name} on the host shows details`);
     return [failing(host.name, `${name} ${what}`, { hint, evidence })];
   });
 }
 
 const notLoaded = (host: Host, name: string, unit: UnitActivity | undefined): VerifyFinding =>
   isUp(unit)
-    ? failing(host.name, `${name} runs, and would not start again: it is masked, or its file is gone`, { hint: 'slipway repair mends it' })
+    ? failing(host.name, `${name} is running but could not restart: it is masked, or its unit file is missing`, { hint: 'slipway repair fixes it' })
     : failing(host.name, `${name} is not installed`, { hint: 'slipway apply installs it' });
 
 /** Beside a unit that is down itself they are not worth a word. */
@@ -108,8 +108,8 @@ function stoppedCompanions(context: VerifyContext, host: Host, states: Readonly<
 function state({ active, sub, result, restarts }: Unit, more: number): string | undefined {
   if (active === 'active' && more === 0) return undefined;
   if (active === 'active' || sub === 'auto-restart' || (active === 'activating' && more > 0))
-    return `ends again and again (${count(restarts, 'restart')})`;
-  if (active === 'activating') return restarts > 0 ? `does not get ready (${count(restarts, 'restart')})` : 'does not get ready';
+    return `keeps restarting (${count(restarts, 'restart')})`;
+  if (active === 'activating') return restarts > 0 ? `does not become ready (${count(restarts, 'restart')})` : 'does not become ready';
   return `is ${active}${result && result !== 'success' ? ` (${result})` : ''}`;
 }
 
@@ -127,17 +127,17 @@ function fromStates(context: VerifyContext): CheckResult {
       if (unit.active === 'active') return [];
       if (name === 'etcd.service' && hasLostData(context, host))
         return [
-          failing(host.name, `etcd had data there, and has none`, {
-            hint: 'mount their disk: etcd starts then by itself; slipway apply tells more',
+          failing(host.name, `etcd has lost its data`, {
+            hint: 'mount the data disk and etcd starts automatically; slipway apply shows details',
           }),
         ];
       if (unit.active === 'activating' && unit.restarts >= LOOP && !hasJustBooted(context, host))
         return [
-          failing(host.name, `${name} ends again and again (${count(unit.restarts, 'restart')})`, { hint: 'slipway verify shows its log' }),
+          failing(host.name, `${name} keeps restarting (${count(unit.restarts, 'restart')})`, { hint: 'slipway verify shows its log' }),
         ];
       if (unit.active === 'activating')
         return [
-          warning(host.name, `${name} is still starting`, { hint: 'slipway verify waits for it, and tells why if it does not come' }),
+          warning(host.name, `${name} is still starting`, { hint: 'slipway verify waits for it, and reports why if it does not start' }),
         ];
       return [failing(host.name, `${name} is ${unit.active}`, { hint: 'slipway verify shows its log' })];
     }),
