@@ -30,7 +30,7 @@ export async function backup(open: OpenCluster, { output, lock }: BackupOptions)
   const context = await readAnswering(open);
   const member = memberToAsk(context);
   const kept = await keptByOperator(open, context);
-  open.emit({ code: 'stage', stage: 'run', detail: `taking a snapshot on ${member.name}, and trying it there` });
+  open.emit({ code: 'stage', stage: 'run', detail: `taking a snapshot on ${member.name}, and verifying it there` });
   const snapshot = await takeSnapshot(open, { context, member });
   const { cluster, versions } = context;
   const manifest = {
@@ -52,7 +52,7 @@ function memberToAsk(context: Context): Host {
     (host) => hasData(context, host) && stateOf(context, host).units['etcd.service']?.active === 'active',
   );
   if (found) return found;
-  throw new SlipwayError('no member of etcd runs on the hosts that answer', {
+  throw new SlipwayError('no etcd member is running on the reachable hosts', {
     code: 'BACKUP_NO_MEMBER',
     category: 'refused',
     hint: 'slipway status shows what is wrong with it; slipway apply installs a cluster',
@@ -102,16 +102,16 @@ async function firstLine(stream: Readable): Promise<{ line: string; rest: AsyncI
 function refusal({ name }: Host, { code, stderr }: { code: number; stderr: string }): SlipwayError {
   const about = { where: { host: name }, evidence: stderr.trim() };
   if (code === 28)
-    return new SlipwayError('there is no room to try the snapshot', {
+    return new SlipwayError('not enough disk space to verify the snapshot', {
       ...{ code: 'BACKUP_NO_SPACE', category: 'refused', ...about },
-      hint: `make room on ${name}; what restores have kept is deleted by slipway restore --discard`,
+      hint: `free disk space on ${name}; slipway restore --discard deletes data kept by earlier restores`,
     });
   if (code === 65)
-    return new SlipwayError('the snapshot does not have what etcd has; no backup was written', {
+    return new SlipwayError('the snapshot does not match the data in etcd; no backup was written', {
       ...{ code: 'BACKUP_UNPROVEN', category: 'failed', ...about },
-      hint: 'Run the command again. If it stays, the disk or etcd’s data are damaged there: slipway verify, and the log of etcd',
+      hint: 'Run the command again. If it fails again, the disk or etcd data on that host is damaged: run slipway verify and check the etcd log',
     });
-  return new SlipwayError('etcd gave no snapshot', {
+  return new SlipwayError('etcd returned no snapshot', {
     ...{ code: 'BACKUP_FAILED', category: 'failed', ...about },
     hint: 'slipway verify shows what is wrong with etcd',
   });

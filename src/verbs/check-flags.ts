@@ -80,7 +80,7 @@ export function uncheckedWarning({ component, flags, missing }: Unchecked, later
   if (missing) return { message: `${which}: not checked, because ${component} ${missing.version} is not in the cache`, hint: later };
   return {
     message: `${which}: not checked, because this machine cannot run ${component}`,
-    hint: `look at ${component} --help yourself: a flag that does not exist keeps the unit from starting`,
+    hint: `check ${component} --help manually: a flag that does not exist keeps the unit from starting`,
   };
 }
 

@@ -19,12 +19,12 @@ export function refuseOtherFields(cluster: Cluster, { files, file }: { files: Re
   const others = Object.entries(valuesIn(cluster)).filter(([field, value]) => (kept[field] ?? value) !== value);
   if (others.length === 0) return;
   throw new SlipwayError(
-    others.map(([field, value]) => `${field} is ${value}, and the cluster of the backup was made with ${kept[field]}`).join('; '),
+    others.map(([field, value]) => `${field} is ${value}, but the backed-up cluster was created with ${kept[field]}`).join('; '),
     {
       code: 'FIELD_FIXED',
       category: 'refused',
       where: { file },
-      hint: `write what the backup has: a restored cluster is the same one, and cannot change that. If you know that the cluster ran with what your file says: --skip-check ${FIXED_CHECK}`,
+      hint: `use the values from the backup: a restore cannot change them. If you know that the cluster ran with the values in your file: --skip-check ${FIXED_CHECK}`,
     },
   );
 }

@@ -57,13 +57,13 @@ export async function snapshotBeforeUpgrade(open: OpenCluster): Promise<Snapshot
   const version = versionsRunning(context).at(-1) ?? context.versions.kubernetes;
   const found = snapshotOf(context, version);
   if (found === undefined)
-    throw new SlipwayError(`no host has what etcd had before an upgrade from ${version}`, {
+    throw new SlipwayError(`no host has an etcd snapshot from before an upgrade from ${version}`, {
       code: 'RESTORE_NO_SNAPSHOT',
       category: 'refused',
       hint:
         knownMembers(context) === undefined
-          ? `slipway restore FILE takes a backup; for one of another version, ${WITHOUT_ETCD}`
-          : 'slipway upgrade --rollback first takes the cluster back to the version that it had then; slipway restore FILE takes a backup',
+          ? `slipway restore FILE restores a backup; for one of another version, ${WITHOUT_ETCD}`
+          : 'slipway upgrade --rollback first rolls the cluster back to that version; slipway restore FILE restores a backup',
     });
   return snapshotOnHost(open, found);
 }
@@ -80,7 +80,7 @@ async function snapshotOnHost(open: OpenCluster, found: { host: string; path: st
       code: 'RESTORE_NO_SNAPSHOT',
       category: 'refused',
       where: { host: found.host },
-      hint: 'look at the file and its disk there; slipway restore FILE takes a backup',
+      hint: 'check the file and its disk there; slipway restore FILE restores a backup',
     });
   await refuseDroppedKey(open, { ...found, taken: taken! });
   const read = (): AsyncIterable<Uint8Array> => {
@@ -114,6 +114,6 @@ export async function refuseDroppedKey(
     code: 'RESTORE_KEY_DROPPED',
     category: 'refused',
     where: { host },
-    hint: 'a backup of that time has its keys with it: slipway restore FILE',
+    hint: 'a backup from that time includes its keys: slipway restore FILE',
   });
 }

@@ -83,7 +83,7 @@ function refuseWithoutPrivate({ address, privateAddress }: HostInput, hosts: rea
   throw new SlipwayError(`all hosts of the cluster file have a privateAddress, and ${address} is given none`, {
     code: 'OPTION_INVALID',
     category: 'usage',
-    hint: 'add --private-address with the address that it has among the nodes, be it the same',
+    hint: 'add --private-address with its address on the node network, even if it is the same',
   });
 }
 

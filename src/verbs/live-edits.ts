@@ -23,7 +23,7 @@ export function warnOfLiveEdits({ context, steps }: Pick<Ended<Context>, 'contex
       emit({
         code: 'warning',
         host: host.name,
-        message: `${unit} was not restarted: if it was started after somebody changed ${list(paths)}, it still runs with that change`,
+        message: `${unit} was not restarted: if it was started after the edit to ${list(paths)}, it still runs with that change`,
         hint: `on ${host.name}, and on one host at a time: ${sh`systemctl restart ${unit}`}`,
       });
 }

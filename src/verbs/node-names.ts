@@ -5,7 +5,7 @@ import { changeNotes, readNotes, type Notes } from './notes.ts';
 export const NAMES: Notes<string> = {
   file: 'names.json',
   schema: z.record(z.string(), z.string()),
-  says: 'which nodes the hosts without a name in the cluster file are, and slipway apply notes that again',
+  says: 'the node names of hosts that have no name in the cluster file, and slipway apply recreates it',
 };
 
 /** As Context.nodeNames. Throws as readNotes. */

@@ -25,7 +25,7 @@ export async function readNotes<T>(directory: string, notes: Notes<T>): Promise<
     code: 'STATE_DAMAGED',
     category: 'refused',
     where: { file },
-    hint: `Remove it: it only says ${notes.says}.`,
+    hint: `Remove it: it only records ${notes.says}.`,
   });
 }
 

@@ -12,7 +12,7 @@ export type Debt = z.output<typeof debt>;
 /** By the names of the cluster file. */
 export type Debts = z.output<typeof debts>;
 
-const OWED: Notes<Debt> = { file: 'owed.json', schema: debts, says: 'which hosts did not answer to earlier runs' };
+const OWED: Notes<Debt> = { file: 'owed.json', schema: debts, says: 'which hosts were unreachable in earlier runs' };
 
 /** What hosts are owed by runs that went on without them. Throws as readNotes. */
 export const readDebts = (directory: string): Promise<Debts> => readNotes(directory, OWED);

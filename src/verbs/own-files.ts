@@ -25,12 +25,12 @@ export async function claimOwnFiles(plan: Plan, { file, state }: Pick<OpenCluste
     await tryReplacing(lockPath);
   } catch (cause) {
     const names = unlocked.map(({ name, version }) => `${name} ${version}`);
-    throw new SlipwayError(`${lockPath} does not know ${andMore(names, 1)}, and cannot be written: ${messageOf(cause)}`, {
+    throw new SlipwayError(`${lockPath} has no entry for ${andMore(names, 1)}, and cannot be written: ${messageOf(cause)}`, {
       code: 'ARTIFACT_NOT_LOCKED',
       category: 'refused',
       where: { file: lockPath },
       cause,
-      hint: 'Run `slipway artifacts lock` where it can be written, and commit the result; or give yourself the right to write there.',
+      hint: 'Run `slipway artifacts lock` where it can be written, and commit the result; or get write permission there.',
     });
   }
 }
@@ -45,7 +45,7 @@ export async function refuseUnwritable(clusterFile: string): Promise<void> {
       category: 'usage',
       where: { file: clusterFile },
       cause,
-      hint: 'This command changes it when its work is done: give yourself the right to write there. Nothing was done.',
+      hint: 'This command changes it when its work is done: get write permission there. Nothing was done.',
     });
   }
 }

@@ -25,7 +25,7 @@ const actions = {
       path,
       mode: mode.describe('Octal digits, such as 0755.'),
       owner,
-      shared: z.boolean().exactOptional().describe('Others fill it: a link to a directory will do.'),
+      shared: z.boolean().exactOptional().describe('Other software writes to it: a symlink to a directory is accepted.'),
     })
     .describe('A directory is made, or its mode and owner are set.'),
   file: z
@@ -44,7 +44,7 @@ const actions = {
       kind: z.literal('link'),
       path,
       target: z.string().describe('What it points to.'),
-      once: z.boolean().exactOptional().describe('Made only where nothing is.'),
+      once: z.boolean().exactOptional().describe('Created only if the path does not exist.'),
     })
     .describe('A symbolic link is made or swapped.'),
   user: z
@@ -64,14 +64,14 @@ const actions = {
     .strictObject({
       kind: z.literal('package'),
       names: z.array(z.string()).describe('Names of the distribution’s packages.'),
-      provides: z.array(z.string()).describe('Commands that tell that they are there.'),
+      provides: z.array(z.string()).describe('Commands whose presence shows that they are installed.'),
       install: z.string().describe('The shell text that installs them.'),
     })
     .describe('Packages of the distribution are installed.'),
   artefact: z
     .strictObject({
       kind: z.literal('artefact'),
-      name: z.string().describe('Name of the artefact, such as kubelet or image-pause.'),
+      name: z.string().describe('Name of the artifact, such as kubelet or image-pause.'),
       version: z.string().describe('Its version.'),
       digest: z.string().exactOptional().describe('Of its contents, by cluster.lock. Missing before the first fetch.'),
     })
@@ -113,7 +113,7 @@ const actions = {
         .array(z.string())
         .exactOptional()
         .describe(
-          'Names of the hosts that it is done for together, its arguments. It goes on without those on which something failed that it needs.',
+          'Names of the hosts that it is done for together, its arguments. It continues without hosts on which a prerequisite failed.',
         ),
       progress: z.boolean().exactOptional().describe('What it prints is shown while it runs.'),
       timeoutSeconds: z.number().exactOptional().describe('How long it may wait on purpose.'),
@@ -124,21 +124,21 @@ const actions = {
       kind: z.literal('wait'),
       condition: z.string().describe('Shell text that succeeds when the condition holds.'),
       before: z.string().exactOptional().describe('Shell text that notes, before a change begins, what the condition compares with.'),
-      irreversible: z.string().exactOptional().describe('Shell text that succeeds when a change that has failed cannot be put back.'),
+      irreversible: z.string().exactOptional().describe('Shell text that succeeds when a change that has failed cannot be rolled back.'),
       indispensable: z
         .strictObject({
           unit: z.string().describe('The name of the unit.'),
-          condition: z.string().describe('Shell text that succeeds when it cannot be spared.'),
+          condition: z.string().describe('Shell text that succeeds when the unit must keep running.'),
         })
         .exactOptional()
-        .describe('A change that has failed is not put back where that would restart a unit which cannot be spared.'),
+        .describe('A change that has failed is not rolled back if that would restart a unit that must keep running.'),
       timeoutSeconds: z.number().describe('How long it may take.'),
       units: z.array(z.string()).exactOptional().describe('Units whose logs explain a failure.'),
       restarts: z.number().exactOptional().describe('The wait fails early when these units were restarted more often than this meanwhile.'),
       followsStarts: z
         .literal(true)
         .exactOptional()
-        .describe('While some of these units are starting, the next look comes when those starts have ended.'),
+        .describe('While some of these units are starting, the next check waits until they have finished starting.'),
     })
     .describe('A condition is waited for on the host.'),
   local: z
@@ -155,7 +155,7 @@ const step = z
     id: z.string().describe('Unique in the plan and stable between runs: HOST/PHASE-OR-COMPONENT/WHAT.'),
     host: z.string().describe('Name of the host, or operator for work on the operator’s own machine.'),
     phase: z.string().describe('The phase that it belongs to, as --skip-phase takes it.'),
-    summary: z.string().describe('What is done, as a person reads it.'),
+    summary: z.string().describe('What is done, in human-readable form.'),
     reason: z.string().describe('Why: what differs on the host from what the cluster file says.'),
     lane: z
       .enum(LANES)
@@ -167,14 +167,14 @@ const step = z
       .string()
       .exactOptional()
       .describe(
-        'Steps with the same one are one script on their host, and are put back together when the last of them finds that it does not serve.',
+        'Steps with the same one are one script on their host, and are rolled back together if the last one’s health check fails.',
       ),
-    effect: z.string().exactOptional().describe('What those who use the cluster notice of a change.'),
+    effect: z.string().exactOptional().describe('How the change affects users of the cluster.'),
     deletes: z
       .array(
         z
           .strictObject({
-            what: z.string().describe('The object or data, as a person reads it.'),
+            what: z.string().describe('The object or data, in human-readable form.'),
             host: z.string().exactOptional().describe('Name of the host that stores it. Absent for an object of the Kubernetes API.'),
           })
           .describe('One thing that is deleted.'),
@@ -190,7 +190,7 @@ const step = z
     wanted: z
       .string()
       .exactOptional()
-      .describe('Digest of what the cluster file wants of it, as the host remembers it, where that is not all of the action.'),
+      .describe('Digest of its desired state, as recorded on the host, if that is not all of the action.'),
     needs: z.array(z.string()).describe('Ids of steps of this plan that must be done before.'),
     action: z.discriminatedUnion('kind', Object.values(actions) as unknown as Actions).describe('What is done, by kind.'),
     diff: z
@@ -213,9 +213,9 @@ export const planSchema = z
     digest: z
       .string()
       .regex(/^[0-9a-f]{64}$/)
-      .describe('sha256 over the steps: equal plans have equal digests. apply FILE refuses when the plan has become another one.'),
+      .describe('sha256 over the steps: equal plans have equal digests. apply FILE refuses when the plan has changed.'),
     limit: z.array(z.string()).describe('Hosts that --limit named; empty: none. apply FILE needs the same ones.'),
-    skipPhase: z.array(z.string()).describe('Phases that --skip-phase left out. apply FILE needs the same ones.'),
+    skipPhase: z.array(z.string()).describe('Phases that --skip-phase skipped. apply FILE needs the same ones.'),
     deleteData: z.literal(true).exactOptional().describe('Present when the plan was made with --delete-data. apply FILE needs it too.'),
     steps: z.array(step).describe('Every step, phase by phase. Empty when nothing is to be done.'),
   })

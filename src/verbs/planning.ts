@@ -107,7 +107,7 @@ export function planning(
     const left = await fetchAndCheckFlags({
       ...question,
       unchecked: unchecked ?? [],
-      onFetch: (names) => emit({ code: 'stage', stage: 'check', detail: `fetching ${names.join(', ')} to ask for flags` }),
+      onFetch: (names) => emit({ code: 'stage', stage: 'check', detail: `fetching ${names.join(', ')} to check flags` }),
     });
     const hint = 'no bundle has one for this machine: a flag that does not exist keeps the unit from starting';
     for (const one of left) emit({ code: 'warning', ...uncheckedWarning(one, hint) });
@@ -151,8 +151,8 @@ export function planning(
       const wanted = bundle ? artefactsToFetch(context) : await compareLock(context, open);
       if (wanted.length > 0) {
         const work = bundle
-          ? `unpacking ${wanted.length} artefacts of ${bundle.path}`
-          : `fetching ${wanted.length} artefacts to compare them with cluster.lock`;
+          ? `unpacking ${wanted.length} artifacts of ${bundle.path}`
+          : `fetching ${wanted.length} artifacts to compare them with cluster.lock`;
         emit({ code: 'stage', stage: 'check', detail: work });
         await store.resolve(wanted, { signal: stop });
       }

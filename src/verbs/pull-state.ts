@@ -43,11 +43,11 @@ export async function pullState(
 }
 
 const diverged = (directory: string, host: string): SlipwayError =>
-  new SlipwayError(`${directory} and the copy on ${host} have both changed since they were the same`, {
+  new SlipwayError(`${directory} and the copy on ${host} have both changed since they were last in sync`, {
     code: 'STATE_DIVERGED',
     category: 'refused',
     where: { file: directory },
-    hint: `Move the directory to another place and pull again: slipway apply then issues anew what only it had. But if it has rotated keys or authorities, it is the one that counts: delete ${STATE_COPIES} on the hosts, then slipway state push.`,
+    hint: `Move the directory to another place and pull again: slipway apply then reissues what only it had. But if it has rotated keys or CAs, it is the authoritative copy: delete ${STATE_COPIES} on the hosts, then slipway state push.`,
   });
 
 async function newestCopy(open: OpenCluster): Promise<{ host: string; bytes: Buffer }> {
@@ -67,6 +67,6 @@ s_f=$(ls -t *.age 2>/dev/null | head -n 1)
   throw new SlipwayError(`${list(hosts.map(({ name }) => name))}: no copy of the state directory is there`, {
     code: 'STATE_NO_COPY',
     category: 'refused',
-    hint: 'slipway state push leaves one, from the machine that has the directory',
+    hint: 'slipway state push creates one, from the machine that has the directory',
   });
 }

@@ -44,6 +44,6 @@ export async function remove(open: OpenCluster, { removal, deleteData, confirm }
 function orDead(error: unknown, names: readonly string[]): unknown {
   if (!isSlipwayError(error) || error.category !== 'unreachable' || !names.includes(error.where.host ?? '')) return error;
   const { where, hint } = error;
-  const dead = `when it is gone for ever: slipway remove ${where.host} --dead`;
+  const dead = `if it is permanently gone: slipway remove ${where.host} --dead`;
   return reworded(error, { hint: hint === undefined ? dead : `${hint}; ${dead}` });
 }

@@ -93,7 +93,7 @@ export function refuseOtherName({ name }: Pick<Cluster, 'name'>, manifest: Manif
     throw new SlipwayError(`this is a backup of the cluster ${manifest.cluster}, and the cluster file is of ${name}`, {
       code: 'BACKUP_FOREIGN',
       category: 'refused',
-      hint: 'Name the cluster file of that cluster with -f, or a path without a file: it comes back from the backup.',
+      hint: 'Name the cluster file of that cluster with -f, or a path without a file: the file is restored from the backup.',
     });
 }
 
@@ -104,7 +104,7 @@ export function refuseOtherCluster({ name, kubernetes }: Pick<Cluster, 'name' | 
   throw new SlipwayError(`the backup is of Kubernetes ${manifest.kubernetes}, and the cluster file has ${kubernetes.version}`, {
     code: 'BACKUP_OTHER_VERSION',
     category: 'refused',
-    hint: `Write ${manifest.kubernetes} to the cluster file as spec.kubernetes.version, and restore again; slipway upgrade goes on from there. Hosts with another version are given back first: slipway reset`,
+    hint: `Write ${manifest.kubernetes} to the cluster file as spec.kubernetes.version, and restore again; slipway upgrade can upgrade it afterward. Reset hosts with another version first: slipway reset`,
   });
 }
 
@@ -186,7 +186,7 @@ export async function restoreSnapshot(
       category: 'failed',
       where: { host },
       evidence: stderr.trim(),
-      hint: 'run the same command again: it is sent anew',
+      hint: 'run the same command again: it is sent again',
     });
   }
 }

@@ -48,7 +48,7 @@ export async function rotate(open: OpenCluster, options: RotateOptions): Promise
   const { state, emit } = open;
   const stage = (name: Rotatable): ReturnType<typeof stageOf> => stageOf(state.inventory(), name);
   if (!isInUse(state.inventory()))
-    throw new SlipwayError(`cluster ${open.cluster.name} has no authorities and keys yet`, {
+    throw new SlipwayError(`cluster ${open.cluster.name} has no CAs or keys yet`, {
       code: 'NOT_INSTALLED',
       category: 'usage',
       hint: 'install it first: slipway apply',
@@ -182,7 +182,7 @@ function withoutReplaced({ cluster, state, emit }: OpenCluster, { names, among }
     throw new SlipwayError(message, {
       code: 'ROTATION_NOT_OURS',
       category: 'refused',
-      hint: 'the keys in files of yours are yours to replace, on every control plane',
+      hint: 'replace the keys in your custom files manually, on every control plane',
     });
   if (replaced.length > 0) emit({ code: 'warning', message });
   return among.filter((name) => !replaced.some((one) => one.name === name));

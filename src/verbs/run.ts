@@ -105,7 +105,7 @@ export async function renewCopies(open: OpenCluster, context: Context): Promise<
     const { message, hint } = error as SlipwayError;
     open.emit({
       code: 'warning',
-      message: `scheduled backups do not have the state directory as it is now: ${message}`,
+      message: `scheduled backups do not include the current state directory: ${message}`,
       ...(hint === undefined ? {} : { hint }),
     });
   });

@@ -51,10 +51,10 @@ export async function readSavedPlan(path: string): Promise<SavedPlan> {
     const { apiVersion: _, kind: __, ...plan } = parsed.data;
     const steps = plan.steps.map(({ diff: _diff, ...step }) => step as Told);
     // What a person has read in it is what they agreed to.
-    if (digestOfSteps(steps) !== plan.digest) throw new Error('its steps are not those of its digest');
+    if (digestOfSteps(steps) !== plan.digest) throw new Error('its steps do not match its digest');
     return { path, ...plan, steps: steps.map(kept) };
   } catch (cause) {
-    throw new SlipwayError(`it is no saved plan: ${messageOf(cause)}`, {
+    throw new SlipwayError(`it is not a saved plan: ${messageOf(cause)}`, {
       code: 'PLAN_UNREADABLE',
       category: 'usage',
       where: { file: path },
@@ -82,7 +82,7 @@ export function refuseOtherPlan(saved: SavedPlan, plan: Plan, scope: PlanScope):
   throw new SlipwayError(
     other
       ? `it was made ${flagsOf(saved) || 'for all hosts and phases'}, and this is ${flagsOf(scope) || 'for all hosts and phases'}`
-      : 'it is not the plan that follows from the cluster file and the hosts as they are now',
+      : 'it does not match the current cluster file and hosts',
     {
       code: 'PLAN_OUTDATED',
       category: 'refused',
@@ -90,7 +90,7 @@ export function refuseOtherPlan(saved: SavedPlan, plan: Plan, scope: PlanScope):
       evidence: other ? undefined : differences(saved.steps, plan.steps),
       hint: other
         ? 'give the flags that it was made with, or make another one: slipway plan --out FILE'
-        : 'look at the new plan: slipway plan --out FILE',
+        : 'review the new plan: slipway plan --out FILE',
     },
   );
 }

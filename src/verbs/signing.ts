@@ -30,10 +30,10 @@ export async function useAuthority(
   const isGiven = [known, known?.other].some((record) => record?.ca?.sha256 === given.ca.sha256);
   const isBegun = known !== undefined && nextStage(known) !== 'add';
   if (isBegun && !isGiven)
-    throw new SlipwayError(`the ${name} authority is being replaced already`, {
+    throw new SlipwayError(`the ${name} CA is already being replaced`, {
       code: 'ROTATION_BEGUN',
       category: 'refused',
-      hint: `slipway certs rotate-ca ${rotatableName(name)} goes on with it; then run this again`,
+      hint: `slipway certs rotate-ca ${rotatableName(name)} resumes the rotation; then run this again`,
     });
   if (!inUse || !isGiven) await state.useAuthority(name, given);
   const ca = given.ca.name;
@@ -44,10 +44,10 @@ export async function useAuthority(
 export async function requests(open: OpenCluster, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const { state } = open;
   if (!Object.values(state.inventory().authorities).some((record) => signsElsewhere(record) || signsElsewhere(record.other)))
-    throw new SlipwayError('every authority of this cluster has its key here: nothing must be signed elsewhere', {
+    throw new SlipwayError('every CA of this cluster has its key here: nothing must be signed elsewhere', {
       code: 'SIGNED_HERE',
       category: 'usage',
-      hint: 'slipway apply issues what is missing; slipway certs use-ca has an authority sign whose key is elsewhere',
+      hint: 'slipway apply issues what is missing; slipway certs use-ca switches to a CA whose key is stored elsewhere',
     });
   const gathered = await open.gather();
   const context = { ...gathered.context, renewing: names.length > 0 ? namedCertificates(gathered.context, names) : undefined };

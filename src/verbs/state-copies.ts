@@ -52,11 +52,11 @@ export async function keptByOperator({ file, state }: Operator, context: Context
 
 const lockBeside = (clusterFile: string): Promise<Buffer> =>
   readFile(lockPathOf(clusterFile)).catch((error: unknown) => {
-    throw new SlipwayError(`cluster.lock goes along with the state directory, and cannot be read: ${messageOf(error)}`, {
+    throw new SlipwayError(`cluster.lock is copied with the state directory, but cannot be read: ${messageOf(error)}`, {
       code: 'STATE_NOT_COPIED',
       category: 'failed',
       where: { file: lockPathOf(clusterFile) },
-      hint: 'bring it back from version control, or write it anew: slipway artifacts lock',
+      hint: 'restore it from version control, or regenerate it: slipway artifacts lock',
     });
   });
 
@@ -121,11 +121,11 @@ export async function pushState(open: OpenCluster, lock: Lock): Promise<string[]
 }
 
 const newer = (host: string, since: string): SlipwayError =>
-  new SlipwayError(`since ${since} there is a copy of the state directory that this one knows nothing of`, {
+  new SlipwayError(`since ${since} there is a copy of the state directory with changes that this one lacks`, {
     code: 'STATE_COPY_NEWER',
     category: 'refused',
     where: { host },
-    hint: 'somebody else has worked on the cluster: slipway state pull brings what they did',
+    hint: 'the cluster was changed from another state directory: slipway state pull fetches those changes',
   });
 
 const notCopied = (host: string, evidence: string): SlipwayError =>
@@ -134,5 +134,5 @@ const notCopied = (host: string, evidence: string): SlipwayError =>
     category: 'failed',
     where: { host },
     evidence,
-    hint: 'make room on the host, then: slipway state push',
+    hint: 'free disk space on the host, then: slipway state push',
   });

@@ -55,14 +55,14 @@ export const nothingIsLeft: Verification = async ({ steps, readAgain }, { emit }
   const errors = plannedHosts(context).flatMap((host) => {
     const paths = ours(context, host, 'path');
     if (paths.length === 0) return [];
-    return new SlipwayError(`something of the cluster is still there: ${paths.join(', ')}`, {
+    return new SlipwayError(`cluster files remain: ${paths.join(', ')}`, {
       code: 'RESET_INCOMPLETE',
       category: 'failed',
       where: { host: host.name },
-      hint: 'run the same command again; if it stays, see on the host what makes it',
+      hint: 'run the same command again; if they remain, check what recreates them on the host',
     });
   });
-  if (errors.length > 0) throw gatherErrors(errors, 'not all hosts are as they were found');
+  if (errors.length > 0) throw gatherErrors(errors, 'not all hosts were fully reset');
 };
 
 const withNewCertificates = (context: Context, { state }: OpenCluster): Context => ({ ...context, inventory: state.inventory() });

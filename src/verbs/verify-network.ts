@@ -25,7 +25,7 @@ const ALL_PAIRS = 300;
 export async function verifyNetwork(open: OpenCluster): Promise<NetworkReport> {
   const { cluster, facts, versions, now, unread = [] } = await readAll(open);
   const { emit, runner, stop, skipCheck } = open;
-  emit({ code: 'stage', stage: 'verify', detail: 'trying the network between the hosts' });
+  emit({ code: 'stage', stage: 'verify', detail: 'testing the network between the hosts' });
   const known = asFarAsKnown({ cluster, facts, versions });
   const measured = await measureNetwork(networkNeeds({ ...known, some: cluster.hosts.length > ALL_PAIRS }), {
     cluster,

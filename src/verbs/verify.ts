@@ -70,7 +70,7 @@ async function answersOf(open: OpenCluster, known: Known, { deep, wait }: Asked)
     throw new SlipwayError('the verification was interrupted', {
       code: 'INTERRUPTED',
       category: 'aborted',
-      hint: 'what it made in the cluster is being removed; run slipway verify again',
+      hint: 'what it created in the cluster is being removed; run slipway verify again',
     });
   }
   return answers;
@@ -103,7 +103,7 @@ export function verifyError(answers: readonly Answer[]): SlipwayErrors | undefin
   if (failed.length === 0) return undefined;
   return new SlipwayErrors(
     failed.length === 1 ? 'a check of the cluster fails' : `${failed.length} checks of the cluster fail`,
-    { code: 'VERIFY_FAILED', category: 'failed', hint: 'mend what is named, or let slipway apply do it; then slipway verify again' },
+    { code: 'VERIFY_FAILED', category: 'failed', hint: 'fix the reported problems, or let slipway apply do it; then slipway verify again' },
     failed.map(
       ({ id, message, hint, evidence, findings = [] }) =>
         new SlipwayError(message, {
@@ -196,7 +196,7 @@ function machinesOf({ cluster, facts, states }: Context): Machine[] {
 
 /** Of a verification that has no answers: one check, which fails and says why. */
 export function unfinishedReport(cluster: Cluster, why: Pick<Answer, 'message' | 'evidence'>, began: Date): VerifyReport {
-  return reportOf([{ id: 'finished', title: 'The verification comes to its end', ok: 'fail', ...why }], {
+  return reportOf([{ id: 'finished', title: 'The verification completes', ok: 'fail', ...why }], {
     cluster,
     versions: componentVersions(cluster.kubernetes.version),
     machines: [],

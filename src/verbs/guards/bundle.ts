@@ -37,7 +37,7 @@ function warnOfUnbundled(context: Context, { path, emit }: Pick<OpenCluster, 'em
   const all = (key: 'host' | 'name'): string[] => [...new Set(lacking.map((one) => one[key]))];
   emit({
     code: 'warning',
-    message: `no ${list(all('name'))} for the system of ${several(all('host'))} is to be had from ${path}: that will come from the package sources of the hosts`,
-    hint: 'without a way to them, make the bundle anew, with --system and this cluster file',
+    message: `no ${list(all('name'))} for the operating system of ${several(all('host'))} in ${path}: the hosts’ package repositories will be used`,
+    hint: 'if the hosts cannot reach them, recreate the bundle with --system and this cluster file',
   });
 }

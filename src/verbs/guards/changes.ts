@@ -98,7 +98,7 @@ function kubeletChanges(context: Context): SlipwayError[] {
         code: 'VERSION_FIXED',
         category: 'refused',
         where: hosts.length === 1 ? { host: hosts[0]! } : {},
-        hint: `pods move elsewhere before a kubelet gets another minor: slipway upgrade --to ${wanted} does that, and all that apply does`,
+        hint: `nodes must be drained before the kubelet changes minor version: slipway upgrade --to ${wanted} does that, and everything apply does`,
       },
     ),
   ];
@@ -109,7 +109,7 @@ export const versionHint = (context: Context): string | undefined => versionChan
 
 /** For a restore on hosts of another version: an upgrade needs etcd, and so does its way back. */
 export const WITHOUT_ETCD =
-  'while etcd does not answer, no upgrade can go on or back: if it cannot be mended, slipway reset gives the hosts back and deletes its data; then restore the backup';
+  'an upgrade cannot resume or roll back while etcd is down: if it cannot be repaired, slipway reset uninstalls the cluster and deletes its data; then restore the backup';
 
 interface Mismatch {
   /** What runs. */
@@ -123,14 +123,14 @@ interface Mismatch {
 const wayOutWithoutEtcd = ({ version, wanted, mixed }: Mismatch): string =>
   mixed || semver.minor(version) !== semver.minor(wanted)
     ? WITHOUT_ETCD
-    : `write version: ${version} to the cluster file, and restore again: a backup fits every patch of its minor`;
+    : `write version: ${version} to the cluster file, and restore again: a backup works with any patch release of its minor version`;
 
 function wayOut({ version, wanted, mixed }: Mismatch): string {
   if (semver.gt(wanted, version))
-    return `slipway upgrade --to ${wanted} takes the cluster there; to leave it as it is, write version: ${version} to the cluster file`;
+    return `slipway upgrade --to ${wanted} upgrades the cluster; to leave it as it is, write version: ${version} to the cluster file`;
   if (mixed)
-    return `an upgrade did not come to its end: slipway upgrade --to ${version} goes on with it, slipway upgrade --rollback takes it back`;
-  return `write version: ${version} to the cluster file; slipway upgrade --rollback takes a cluster back to what it had before its last upgrade`;
+    return `an upgrade did not finish: slipway upgrade --to ${version} resumes it, slipway upgrade --rollback rolls it back`;
+  return `write version: ${version} to the cluster file; slipway upgrade --rollback rolls back the last upgrade`;
 }
 
 function fieldChanges(context: Context): SlipwayError[] {
@@ -145,7 +145,7 @@ function fieldChanges(context: Context): SlipwayError[] {
         code: 'FIELD_FIXED',
         category: 'refused',
         where: { host },
-        hint: `write ${value} again: it cannot be changed while the cluster lives, because ${fixed.why}`,
+        hint: `write ${value} again: it cannot be changed on an existing cluster, because ${fixed.why}`,
       },
     );
   });
@@ -167,7 +167,7 @@ function nameChange(context: Context, { name }: Host): SlipwayError | undefined 
       code: 'NODE_RENAMED',
       category: 'refused',
       where: { host: name },
-      hint: `write name: ${was} again; for another name take it out then (slipway remove ${was}), and slipway join it anew`,
+      hint: `write name: ${was} again; to rename it, then remove it (slipway remove ${was}) and add it again with slipway join`,
     });
   const isCopy = isItself(context, was);
   return new SlipwayError(
@@ -177,8 +177,8 @@ function nameChange(context: Context, { name }: Host): SlipwayError | undefined 
       category: 'refused',
       where: { host: name },
       hint: isCopy
-        ? `install its system anew, or give it back with slipway reset --limit ${name}; then add it: slipway join ${name}`
-        : `its address may lead to ${was}: correct the addresses in the cluster file. If its disk is a copy of that host's, install its system anew`,
+        ? `reinstall its operating system, or reset it with slipway reset --limit ${name}; then add it: slipway join ${name}`
+        : `its address may lead to ${was}: correct the addresses in the cluster file. If its disk is a copy of that host's, reinstall its operating system`,
     },
   );
 }
@@ -214,11 +214,11 @@ function movedMembers(context: Context): SlipwayError[] {
     if (at === undefined || members.some((member) => member.peerUrl === peerUrl(host))) return [];
     const was = new URL(at).hostname;
     return [
-      new SlipwayError(`${host.name} has the address ${host.privateAddress}, and is a member of etcd at ${was}`, {
+      new SlipwayError(`${host.name} has the address ${host.privateAddress}, but is an etcd member at ${was}`, {
         code: 'MEMBER_MOVED',
         category: 'refused',
         where: { host: host.name },
-        hint: `a member keeps its address: write ${was} again, or take it out (slipway remove ${host.name}, with --dead where ${was} is gone) and join it with its new one`,
+        hint: `a member keeps its address: write ${was} again, or remove it (slipway remove ${host.name}, with --dead if ${was} is gone) and join it with its new one`,
       }),
     ];
   });
@@ -240,10 +240,10 @@ function endpointChanges(context: Context): SlipwayError[] {
   });
   return [...new Set(lost)].map(
     (name) =>
-      new SlipwayError(`nodes reach the API at ${name}, which would leave the certificates of the API servers before they have changed`, {
+      new SlipwayError(`nodes reach the API at ${name}, which would be removed from the API server certificates while nodes still use it`, {
         code: 'ENDPOINT_IN_USE',
         category: 'refused',
-        hint: `add ${name} to api.certSANs; it may go when slipway apply has come to its end on all nodes`,
+        hint: `add ${name} to api.certSANs; remove it after slipway apply has finished on all nodes`,
       }),
   );
 }
@@ -271,7 +271,7 @@ function backendChanges(context: Context): SlipwayError[] {
     new SlipwayError(`${what}: while they change, pods on different nodes do not reach each other`, {
       code: 'OUTAGE_NOT_ACCEPTED',
       category: 'refused',
-      hint: 'all nodes change at once, in some seconds; if that may be: slipway apply --accept-outage',
+      hint: 'all nodes change at once, in some seconds; to accept the outage: slipway apply --accept-outage',
     }),
   ];
 }
@@ -298,14 +298,14 @@ const unsaidMember = (context: Context, host: Host): SlipwayError | undefined =>
 
 function roleChanged(host: Host, had: readonly string[]): SlipwayError {
   // Its line may be as it ever was, and another one the first that names etcd.
-  const keep = isControlPlane(host) ? 'where one host names the role etcd, all members must: add it to its roles. To take it away, ' : '';
+  const keep = isControlPlane(host) ? 'if one host lists the role etcd, all members must: add it to its roles. To remove the role, ' : '';
   return new SlipwayError(
     `${host.name} is ${host.roles.join(' and ')} in the cluster file, and still has the role ${had.join(' and ')} in the cluster`,
     {
       code: 'ROLE_CHANGED',
       category: 'refused',
       where: { host: host.name },
-      hint: `${keep}write its roles as they were, take it out with slipway remove ${host.name}, then add it with its new roles: slipway join`,
+      hint: `${keep}write its roles as they were, remove it with slipway remove ${host.name}, then add it with its new roles: slipway join`,
     },
   );
 }

@@ -19,16 +19,16 @@ export function lookBeforeGivingBack(context: Context, { emit }: Pick<OpenCluste
     const warn = (message: string, hint: string): void => emit({ code: 'warning', host: host.name, message, hint });
     for (const { path, to } of movedDirectories(host, facts).filter((one) => one.link === one.path))
       warn(
-        `${path} leads to ${to} by a link, and only the link goes: data and keys stay there, and volumes of pods stay mounted`,
+        `${path} is a symlink to ${to}, and only the link is removed: data and keys stay there, and volumes of pods stay mounted`,
         'reboot the host before you delete anything there',
       );
     for (const path of unmountedDirectories(host, facts))
-      warn(`the disk for ${path} is not mounted: what is on it stays`, `where the cluster has used it, mount ${path} first`);
+      warn(`the disk for ${path} is not mounted: what is on it stays`, `if the cluster used it, mount ${path} first`);
     // Whoever came later has found ours at the usual place.
     if (!isNode(host) || facts.containerdBeside) continue;
     const guests = ours(context, host, 'namespace').filter((name) => name !== 'k8s.io' && /^[\w.-]{1,76}$/.test(name));
     if (guests.length > 0)
-      throw new SlipwayError(`containers that are no pods run in the cluster's containerd (ctr namespaces: ${list(guests.slice(0, 5))})`, {
+      throw new SlipwayError(`containers that are not pods run in the cluster's containerd (ctr namespaces: ${list(guests.slice(0, 5))})`, {
         code: 'RUNTIME_SHARED',
         category: 'refused',
         where: { host: host.name },

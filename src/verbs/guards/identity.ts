@@ -63,8 +63,8 @@ function missing(hosts: readonly string[], of: readonly string[], { directory, u
       category: 'refused',
       where: where(hosts),
       hint: undoing
-        ? `bring the state directory of that cluster to ${directory}; if it is lost for good, name the cluster by its id: slipway reset --cluster-id ID`
-        : `bring the state directory of that cluster to ${directory}, from the machine where it was installed or with slipway state pull. If it is lost for good, slipway state recover takes the cluster over again. To build another cluster of ${them}, take ${them} out of that one first: slipway remove or slipway reset with its own cluster file`,
+        ? `copy the state directory of that cluster to ${directory}; if it is lost for good, name the cluster by its id: slipway reset --cluster-id ID`
+        : `copy the state directory of that cluster to ${directory}, from the machine where it was installed or with slipway state pull. If it is lost for good, slipway state recover takes the cluster over again. To use ${them} in another cluster, remove ${them} from that one first: slipway remove or slipway reset with its own cluster file`,
     },
   );
 }
@@ -82,7 +82,7 @@ function foreign(hosts: readonly string[], of: readonly string[], { own, directo
 }
 
 const outdated = (hosts: readonly string[], { directory }: IdentityOptions): SlipwayError =>
-  new SlipwayError(`${several(hosts)} ${hosts.length === 1 ? 'has' : 'have'} newer authorities or keys than ${directory}`, {
+  new SlipwayError(`${several(hosts)} ${hosts.length === 1 ? 'has' : 'have'} newer CAs or keys than ${directory}`, {
     code: 'CLUSTER_STATE_OUTDATED',
     category: 'refused',
     where: { ...where(hosts), file: directory },
@@ -97,12 +97,12 @@ interface Lacking {
 function incomplete(lacking: readonly Lacking[], { directory }: IdentityOptions): SlipwayError {
   const hosts = [...new Set(lacking.flatMap((one) => one.hosts))];
   return new SlipwayError(
-    `${directory} lacks the ${list(lacking.map(({ authority }) => authority))} ${lacking.length === 1 ? 'authority' : 'authorities'}, which ${several(hosts)} ${hosts.length === 1 ? 'trusts' : 'trust'}`,
+    `${directory} lacks the ${list(lacking.map(({ authority }) => authority))} ${lacking.length === 1 ? 'CA' : 'CAs'}, which ${several(hosts)} ${hosts.length === 1 ? 'trusts' : 'trust'}`,
     {
       code: 'CLUSTER_STATE_INCOMPLETE',
       category: 'refused',
       where: { ...where(hosts), file: directory },
-      hint: 'bring the whole state directory there, from the machine where the cluster was installed or from a copy',
+      hint: 'copy the whole state directory there, from the machine where the cluster was installed or from a copy',
     },
   );
 }

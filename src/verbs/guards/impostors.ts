@@ -29,7 +29,7 @@ export function refuseImpostors(context: Context): void {
   if (errors.length === 0) return;
   if (errors.length === 1) throw errors[0]!;
   throw new SlipwayErrors(
-    `${errors.length} names and addresses are not their hosts’ own; nothing was changed`,
+    `${errors.length} names and addresses do not belong to their hosts; nothing was changed`,
     { code: errors[0]!.code, category: 'refused' },
     errors,
   );
@@ -55,7 +55,7 @@ function refusal({ name }: Host, { code, what, field }: { code: string; what: st
     code,
     category: 'refused',
     where: { host: name },
-    hint: `see who gave it that on the host; what is right can be written to the cluster file as its ${field}`,
+    hint: `check how it was set on the host, or set the correct value in the cluster file as its ${field}`,
   });
 }
 
@@ -68,7 +68,7 @@ function nameComplaint(context: Context, host: Host): string | undefined {
   if (name === host.address) return addressAsName(cluster, host, claimedName(own));
   const reserved = reservedNameComplaint(name, cluster.network);
   if (reserved !== undefined) return `${name} ${reserved}`;
-  if (isOfTheApi(cluster, host, name)) return `${name} is one that the API has`;
+  if (isOfTheApi(cluster, host, name)) return `${name} is used by the API`;
   return ownerComplaint(context, host);
 }
 
@@ -84,11 +84,11 @@ function ownerComplaint(context: Context, host: Host): string | undefined {
   const isOther = (one: Host): boolean => one !== host;
   const claiming = (wanted: string | undefined): Host | undefined => byClaimedName(context).get(wanted)?.find(isOther);
   const rival = claiming(name);
-  if (rival) return `${name} is also that of ${rival.name}`;
+  if (rival) return `${name} is also used by ${rival.name}`;
   const was = knownName(context, host);
   if (was === name) return undefined;
   const owner = byKnownName(context).get(name)?.find(isOther);
-  if (owner) return wasRead(context, owner) ? undefined : `${name} is that of ${owner.address}, and it is ${address} that says so`;
+  if (owner) return wasRead(context, owner) ? undefined : `${name} belongs to ${owner.address}, but is reported by ${address}`;
   // Addresses may have been handed on from one host to the next.
   if (claiming(was) || context.cluster.hosts.some((one) => one.named && one.name === was)) return undefined;
   const nodes = registeredNodes(context);
@@ -114,7 +114,7 @@ function taken({ name, address }: Host): SlipwayError {
     code: 'HOST_NAME_INVALID',
     category: 'refused',
     where: { host: name },
-    hint: `if it is that node, installed anew, say so in the cluster file: name: ${name}; else give it a hostname of its own`,
+    hint: `if it is that node, reinstalled, set name: ${name} in the cluster file; otherwise give it a unique hostname`,
   });
 }
 
@@ -125,8 +125,8 @@ function addressComplaint(context: Context, host: Host): string | undefined {
   const reserved = reservedAddressComplaint(own, cluster.network);
   if (reserved !== undefined) return `${own} ${reserved}`;
   const other = cluster.hosts.find((one) => one !== host && (knownAddress(context, one) === own || one.address === own));
-  if (other) return `${own} is also that of ${other.name}`;
-  return isOfTheApi(cluster, host, own) ? `${own} is one that the API has` : undefined;
+  if (other) return `${own} is also used by ${other.name}`;
+  return isOfTheApi(cluster, host, own) ? `${own} is used by the API` : undefined;
 }
 
 /** Whether clients reach the API by it, and the host is none of those that serve it. */

@@ -18,7 +18,7 @@ export function refuseLast(cluster: Cluster, names: readonly string[]): void {
   throw new SlipwayError('it would leave no control plane', {
     code: 'REMOVE_UNSAFE',
     category: 'refused',
-    hint: 'slipway reset gives the whole cluster back; to replace a control plane, join the new one first',
+    hint: 'slipway reset uninstalls the whole cluster; to replace a control plane, join the new one first',
   });
 }
 
@@ -57,11 +57,11 @@ export function refuseUnknown(context: Context): void {
     const lacking = [...(isKnown ? [] : ['name']), ...(needsAddress && host.privateAddress === undefined ? ['privateAddress'] : [])];
     if (lacking.length === 0) continue;
     const was = isKnown ? undefined : knownName(context, host);
-    throw new SlipwayError(`the cluster file has no ${list(lacking)} of ${host.name}, and a dead host cannot be asked`, {
+    throw new SlipwayError(`the cluster file has no ${list(lacking)} of ${host.name}, and a dead host cannot be queried`, {
       code: 'REMOVE_UNSAFE',
       category: 'refused',
       where: { host: host.name },
-      hint: `write to its line what kubectl get nodes -o wide or etcdctl member list shows of it${was === undefined ? '' : ` (it was ${was})`}, and remove it by that name`,
+      hint: `add to its entry what kubectl get nodes -o wide or etcdctl member list shows for it${was === undefined ? '' : ` (it was ${was})`}, and remove it by that name`,
     });
   }
 }
@@ -74,10 +74,10 @@ export function warnOfLastBackup(context: Context, { emit }: Pick<OpenCluster, '
   const othersHaveOne = backupsFrom({ ...context, cluster: { ...context.cluster, hosts: staying } }).last !== undefined;
   for (const host of plannedHosts(context).filter(isEtcdMember)) {
     const warn = (message: string, hint: string): void => emit({ code: 'warning', host: host.name, message, hint });
-    if (!wasRead(context, host)) warn('the scheduled backups that it has made are only there', 'make another one: slipway backup');
+    if (!wasRead(context, host)) warn('its scheduled backups are stored only on this host', 'make another one: slipway backup');
     else if (last?.host === host.name && !othersHaveOne)
       warn(
-        `the last scheduled backup is only there, and leaves the cluster with it: ${last.path}`,
+        `the last scheduled backup is stored only on the host being removed: ${last.path}`,
         'copy it from there, or make another one: slipway backup',
       );
   }
@@ -98,19 +98,19 @@ export function refuseUnsafe(context: Context, { dead, healthy }: { dead: boolea
   if (leaving.length > 1)
     refuse(
       `${names(leaving)} are etcd members, and only one may leave at a time`,
-      `in this order, each when the one before is done: ${leaving.map(({ name }) => `slipway remove ${name}`).join('; ')}`,
+      `in this order, one after the other: ${leaving.map(({ name }) => `slipway remove ${name}`).join('; ')}`,
     );
   const [member] = leaving;
   const members = listedMembers(context)?.members.filter(({ learner }) => !learner);
   if (!member) return;
   if (!members)
     return refuse(
-      'etcd answers on no control plane that stays, so that no member can leave it',
+      'etcd does not respond on any remaining control plane, so no member can be removed',
       'bring the others up first: slipway status shows what is down',
     );
   if (!members.some(({ name }) => name === member.name)) return;
   if (dead && healthy.has(member.name))
-    refuse(`${member.name} is not dead: its member of etcd answers`, 'remove it without --dead, or turn it off first');
+    refuse(`${member.name} is not dead: its etcd member responds`, 'remove it without --dead, or turn it off first');
   const others = members.filter(({ name }) => name !== member.name && healthy.has(name)).length;
   const now = others + (healthy.has(member.name) ? 1 : 0);
   const down = members
@@ -118,7 +118,7 @@ export function refuseUnsafe(context: Context, { dead, healthy }: { dead: boolea
     .map(({ name }) => name || 'a member that never started');
   const hint = down.length > 0 ? `bring up first: ${down.join(', ')}` : `it needs ${member.name} itself: start it`;
   if (now < quorumOf(members.length))
-    refuse(`etcd takes no changes: ${now} of its ${members.length} members answer, and ${quorumOf(members.length)} must`, hint);
+    refuse(`etcd has no quorum: ${now} of its ${members.length} members respond, and ${quorumOf(members.length)} must`, hint);
   if (others < quorumOf(members.length - 1))
     refuse(
       `without ${member.name} etcd would have ${others} healthy ${others === 1 ? 'member' : 'members'} of ${members.length - 1}, and needs ${quorumOf(members.length - 1)}`,

@@ -26,8 +26,8 @@ export async function warnOfSkipped({ skipped = [], upgrading, versions }: Conte
     const debt = debtOf(debts, host);
     emit({
       code: 'warning',
-      message: `${host.name} cannot be reached and is left out: ${error.message}${debt === undefined ? '' : `; it has been ${debtText(debt)}`}`,
-      hint: `when it can be: ${command}${isServer(host) ? '; it may be one of those on which etcd counts' : ''}`,
+      message: `${host.name} cannot be reached and is skipped: ${error.message}${debt === undefined ? '' : `; it has been ${debtText(debt)}`}`,
+      hint: `when it is reachable: ${command}${isServer(host) ? '; etcd may need it for quorum' : ''}`,
     });
   }
 }
@@ -49,8 +49,8 @@ export function warnOfSilentApi(context: Context, { emit }: OpenCluster): void {
   if (context.restoring || !observerOf(context) || registeredNodes(context) !== undefined || nodesThatHadApi(context).length === 0) return;
   emit({
     code: 'warning',
-    message: 'no API server answers: add-ons, manifests, labels and taints that have left the cluster file are not seen, and stay',
-    hint: 'when one answers again, slipway plan shows whether there are any',
+    message: 'no API server responds: add-ons, manifests, labels and taints removed from the cluster file are not pruned',
+    hint: 'when one responds again, slipway plan shows whether there are any',
   });
 }
 
@@ -72,7 +72,7 @@ export function refuseWithoutFounders(steps: readonly Step[], context: Context):
   const missing = [...new Set([...(lacksEtcd ? absent : []), ...(lacksApi ? controlPlanes(context.cluster) : [])])].map(({ name }) => name);
   const why = lacksApi
     ? 'a node needs a control plane'
-    : `a new etcd answers when most of its members run (${quorum} of ${members.length})`;
+    : `a new etcd cluster needs a majority of its members (${quorum} of ${members.length})`;
   throw new SlipwayError(`${several(planned.map(({ name }) => name))} cannot be installed without ${list(missing)}: ${why}`, {
     code: 'FOUNDERS_LEFT_OUT',
     category: 'refused',

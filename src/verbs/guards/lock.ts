@@ -53,7 +53,7 @@ export function refuseOutdatedLock(lock: Lock, { wanted, lockPath }: { wanted: r
       code: 'ARTIFACT_LOCK_OUTDATED',
       category: 'refused',
       where: { file: lockPath },
-      hint: 'If the versions of the cluster file are right, or a newer Slipway brings others, write it anew with `slipway artifacts lock`, and commit the result.',
+      hint: 'If the versions of the cluster file are right, or a newer Slipway brings others, regenerate it with `slipway artifacts lock`, and commit the result.',
     },
   );
 }

@@ -24,7 +24,7 @@ async function measureNewHosts(context: Context, { runner, emit, stop, skipCheck
   if (concerning.length === 0 || [reachability, pathMtu].every(({ id }) => skipCheck.includes(id))) return undefined;
   const needs = networkNeeds({ ...context, concerning, some: true });
   if (needs.length === 0) return undefined;
-  emit({ code: 'stage', stage: 'check', detail: 'trying the network between the hosts' });
+  emit({ code: 'stage', stage: 'check', detail: 'testing the network between the hosts' });
   const { cluster, facts } = context;
   const measured = await measureNetwork(needs, { cluster, facts, runner, stop });
   stop.throwIfAborted();
@@ -39,7 +39,7 @@ export function runPreflight(
 ): void {
   const { limit } = context;
   const checks = preflightChecks.filter(({ id }) => !skipCheck.includes(id));
-  for (const id of skipCheck) emit({ code: 'warning', message: `the check ${id} is skipped, as asked for` });
+  for (const id of skipCheck) emit({ code: 'warning', message: `the check ${id} is skipped, as requested` });
   const findings = judge({ ...preflightContext(context, network), ownVersion: ownVersion() }, checks).filter(
     ({ hosts }) => limit === undefined || hosts.length === 0 || hosts.some((host) => limit.includes(host)),
   );

@@ -63,12 +63,12 @@ export function refuseRestartAtTheEdge(steps: readonly Step[], context: Context)
   if (there.length === members.length || there.length !== quorum) return;
   const away = members.filter((member) => !there.includes(member)).map(({ name }) => name);
   throw new SlipwayError(
-    `etcd on ${restarted.name} cannot be restarted while ${list(away)} ${away.length === 1 ? 'does' : 'do'} not answer`,
+    `etcd on ${restarted.name} cannot be restarted while ${list(away)} ${away.length === 1 ? 'does' : 'do'} not respond`,
     {
       code: 'QUORUM_AT_RISK',
       category: 'refused',
       where: { host: restarted.name },
-      hint: `etcd has ${members.length} members and needs ${quorum}: bring ${list(away)} back, or take it out (slipway remove ${away[0]!} --dead), and run the command again`,
+      hint: `etcd has ${members.length} members and needs ${quorum}: bring ${list(away)} back, or remove it (slipway remove ${away[0]!} --dead), and run the command again`,
     },
   );
 }
@@ -82,11 +82,11 @@ export function refuseRestartWithoutSpace(steps: readonly Step[], context: Conte
   const restarts = (host: Host): boolean =>
     [etcd, kubeApiserver].some((component) => ids.has(unitStep(host, component)) && serves(context, host, `${component.name}.service`));
   if (members.some((host) => ids.has(spaceStep(host))) || !servers(context.cluster).some(restarts)) return;
-  throw new SlipwayError('etcd has used up its quota (NOSPACE): what is restarted now would not serve again', {
+  throw new SlipwayError('etcd has used up its quota (NOSPACE): components restarted now would not become healthy', {
     code: 'ETCD_FULL',
     category: 'refused',
     where: { host: full.name },
-    hint: 'slipway repair makes room. Where that does not last, delete objects first, which the API still does; a higher quota can be applied afterwards',
+    hint: 'slipway repair frees space. If it fills up again, delete objects first, which the API still allows; a higher quota can be applied afterwards',
   });
 }
 
@@ -109,8 +109,8 @@ export function refuseSecondLearner(steps: readonly Step[], context: Context): v
       category: 'refused',
       where: { host: joining[0]!.name },
       hint:
-        `its join did not come to its end. Have that host in the cluster file, with its name, the address ${new URL(left.peerUrl).hostname} and the roles of the other members: ` +
-        `slipway join ${name} then goes on with it, and slipway remove ${name} takes it out, with --dead where it is gone`,
+        `its join did not finish. List that host in the cluster file, with its name, the address ${new URL(left.peerUrl).hostname} and the roles of the other members: ` +
+        `slipway join ${name} then resumes the join, and slipway remove ${name} removes it, with --dead if it is gone`,
     },
   );
 }
@@ -139,11 +139,11 @@ export async function refuseAddingBesideDown(steps: readonly Step[], context: Co
     const needed = quorumOf(up + down.length + 1);
     if (!isAdded && down.length > 0 && up < needed) {
       const away = down.map((member) => member.name || member.peerUrl);
-      throw new SlipwayError(`${host.name} cannot be added to etcd while ${list(away)} ${away.length === 1 ? 'does' : 'do'} not answer`, {
+      throw new SlipwayError(`${host.name} cannot be added to etcd while ${list(away)} ${away.length === 1 ? 'does' : 'do'} not respond`, {
         code: 'QUORUM_AT_RISK',
         category: 'refused',
         where: { host: host.name },
-        hint: `etcd takes another member only while ${needed} of its ${up + down.length} answer: bring ${list(away)} back, or take out first what is gone (slipway remove ${down[0]!.name || 'HOST'} --dead), and run the command again`,
+        hint: `etcd accepts a new member only while ${needed} of its ${up + down.length} respond: bring ${list(away)} back, or remove dead members first (slipway remove ${down[0]!.name || 'HOST'} --dead), and run the command again`,
       });
     }
     up += 1;

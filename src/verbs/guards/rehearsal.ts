@@ -76,8 +76,8 @@ export async function rehearse(
     if (failed !== undefined)
       emit({
         code: 'warning',
-        message: `nobody could tell whether this is so: ${title} (${failed.slice(FAILED.length)})`,
-        hint: 'the upgrade does not wait for an answer: look yourself, or run the command again',
+        message: `could not check: ${title} (${failed.slice(FAILED.length)})`,
+        hint: 'the upgrade continues without this check: verify it manually, or run the command again',
       });
     return run({ ...known, told: told.filter((line) => !line.startsWith(FAILED)) }).map((found) => ({ id, ...found }));
   });
@@ -90,7 +90,7 @@ export async function rehearse(
         code: checkCode('UPGRADE', id),
         category: 'refused',
         where: hosts[0] === undefined ? {} : { host: hosts[0] },
-        hint: `${hint}; with --skip-check ${id} the upgrade goes on nevertheless`,
+        hint: `${hint}; with --skip-check ${id} the upgrade continues anyway`,
       }),
   );
   if (errors.length > 0) throw gatherErrors(errors, 'the upgrade would get stuck; nothing was changed');

@@ -15,7 +15,7 @@ export function refuseUngated(steps: readonly Step[]): void {
     .filter(([name, change]) => name !== undefined && has(change, 'unit') && !has(change, 'wait'))
     .map(([, change]) => change[0]!.host);
   if (hosts.length > 0)
-    throw needed(ready.id, `what serves on ${several(hosts)} would be restarted without waiting for it, and not be put back when it fails`);
+    throw needed(ready.id, `running components on ${several(hosts)} would be restarted without a health check, and not rolled back on failure`);
 }
 
 /**
@@ -29,7 +29,7 @@ export function refuseOutOfOrder(skip: readonly string[], { back }: NonNullable<
 }
 
 function needed(phase: string, why: string): SlipwayError {
-  return new SlipwayError(`the phase ${phase} cannot be left out: ${why}`, {
+  return new SlipwayError(`the phase ${phase} cannot be skipped: ${why}`, {
     code: 'PHASE_NEEDED',
     category: 'refused',
     hint: `run it without --skip-phase ${phase}`,

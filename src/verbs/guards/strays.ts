@@ -35,7 +35,7 @@ export function strayWarnings(context: Context): { message: string; hint: string
   const what =
     members.length === 0
       ? `${all.length === 1 ? 'is a node' : 'are nodes'}`
-      : `${all.length === 1 ? 'is a node or member of etcd' : 'are nodes or members of etcd'}`;
+      : `${all.length === 1 ? 'is a node or etcd member' : 'are nodes or etcd members'}`;
   return [
     {
       message: `${several(all)} ${what} of the cluster, and not in the cluster file: nothing is done to ${all.length === 1 ? 'it' : 'them'}`,

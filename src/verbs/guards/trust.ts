@@ -26,12 +26,12 @@ export function refuseUntrusted(steps: readonly Step[], context: Context): void 
     .map(({ name }) => name);
   if (outdated.length === 0) return;
   throw new SlipwayError(
-    `${list(outdated)} ${outdated.length === 1 ? 'does' : 'do'} not accept the certificates yet that hosts are given now`,
+    `${list(outdated)} ${outdated.length === 1 ? 'does' : 'do'} not yet trust the certificates now issued to hosts`,
     {
       code: 'TRUST_OUTDATED',
       category: 'refused',
       where: outdated.length === 1 ? { host: outdated[0]! } : {},
-      hint: 'an older version has installed the cluster: run slipway apply for all of it once; nothing is interrupted',
+      hint: 'an older version installed the cluster: run slipway apply once on all hosts; nothing is interrupted',
     },
   );
 }

@@ -23,7 +23,7 @@ export function refuseUnsigned(steps: readonly Step[], context: Context): void {
   if (replaced === undefined) throw error;
   const { authority } = replaced;
   throw reworded(error, {
-    hint: `the ${authority} authority is being replaced: slipway certs rotate-ca ${authority} goes on with that, and gives the hosts of the cluster file certificates of the new one`,
+    hint: `the ${authority} CA is being replaced: slipway certs rotate-ca ${authority} resumes the rotation and issues certificates from the new CA to the hosts in the cluster file`,
   });
 }
 

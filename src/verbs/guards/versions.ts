@@ -77,7 +77,7 @@ export function refuseUnsafeVersions(context: Context): void {
     return refuse(
       'VERSION_OLDER',
       `${several(newer.map(({ host }) => host))} ${newer.length === 1 ? 'runs' : 'run'} ${newer[0]!.version}, which is newer than ${wanted}`,
-      `slipway upgrade --rollback takes a cluster back to what it had before its last upgrade; to go on, slipway upgrade --to ${newer[0]!.version}, or a later one`,
+      `slipway upgrade --rollback rolls back the last upgrade; to continue, slipway upgrade --to ${newer[0]!.version}, or a later one`,
     );
   if (semver.minor(wanted) > semver.minor(oldest.version) + 1)
     return refuse(
@@ -94,13 +94,13 @@ export function refuseUnsafeVersions(context: Context): void {
     return refuse(
       'SERVER_LEFT_OUT',
       `${several(behind)} would keep an API server that is older than kubelets of ${wanted}`,
-      'a kubelet may never be newer than any API server: run it when all control planes can be reached, or take out what is gone (slipway remove --dead)',
+      'a kubelet may never be newer than any API server: run it when all control planes can be reached, or remove dead hosts (slipway remove --dead)',
     );
   const undrained = observerOf(context) ? [] : plannedHosts(context).filter((host) => isDrained(context, host));
   if (undrained.length > 0)
     return refuse(
       'SERVER_LEFT_OUT',
-      `${several(undrained.map(({ name }) => name))} cannot be drained: that is done through a control plane, and the run has none that answers`,
+      `${several(undrained.map(({ name }) => name))} cannot be drained: that is done through a control plane, and none in this run responds`,
       'run it when a control plane can be reached: slipway status shows what is wrong with them',
     );
   const old = [...(registeredNodes(context)?.values() ?? [])].filter(
@@ -111,7 +111,7 @@ export function refuseUnsafeVersions(context: Context): void {
     refuse(
       'NODE_TOO_OLD',
       `${several(old.map(({ name }) => name))} ${old.length === 1 ? 'has' : 'have'} a kubelet of ${old[0]!.version!.slice(1)}, with which an API server of ${wanted} does not work`,
-      `a kubelet may be three minors older and no more: bring these nodes up to date first (slipway upgrade --to ${oldest.version}), or take them out (slipway remove)`,
+      `a kubelet may be at most three minor versions older: bring these nodes up to date first (slipway upgrade --to ${oldest.version}), or remove them (slipway remove)`,
     );
   refuseOldEtcd(context);
 }
@@ -133,8 +133,8 @@ function refuseOldEtcd(context: Context): void {
   if (old.length > 0)
     throw refusal(
       'ETCD_TOO_OLD',
-      `${several(old.map(({ host }) => host))} ${old.length === 1 ? 'runs' : 'run'} etcd ${old[0]!.version}, and the way to etcd ${minor} begins at ${least}`,
-      'slipway artifacts lock and slipway apply bring a newer patch, with the version of Kubernetes that runs in the cluster file; then upgrade',
+      `${several(old.map(({ host }) => host))} ${old.length === 1 ? 'runs' : 'run'} etcd ${old[0]!.version}, and upgrading to etcd ${minor} requires at least ${least}`,
+      'slipway artifacts lock and slipway apply install a newer patch release (keep the running Kubernetes version in the cluster file); then upgrade',
     );
 }
 
@@ -155,14 +155,14 @@ export function refuseUnsafeRollback(context: Context, { emit }: Pick<OpenCluste
   if (semver.gt(wanted, newest))
     throw refusal(
       'NOTHING_TO_ROLL_BACK',
-      `the cluster runs ${newest}, and ${wanted} is no way back`,
-      'slipway status shows what each host says that it runs',
+      `the cluster runs ${newest}, so going to ${wanted} is not a rollback`,
+      'slipway status shows the version that each host reports',
     );
   if (semver.minor(newest) > semver.minor(wanted) + 1)
     throw refusal(
       'MINOR_SKIPPED',
-      `the cluster runs ${newest}, and cannot be taken back to ${wanted}`,
-      'an API server reads what one of the next minor has written, and no later one: restore a snapshot of that time into a new cluster',
+      `the cluster runs ${newest}, and cannot be rolled back to ${wanted}`,
+      'an API server can read data written by at most the next minor version: restore a snapshot from that time into a new cluster',
     );
   const planned = plannedHosts(context).map(({ name }) => name);
   const left = [...(registeredNodes(context)?.values() ?? [])].filter(
@@ -172,14 +172,14 @@ export function refuseUnsafeRollback(context: Context, { emit }: Pick<OpenCluste
     throw refusal(
       'NODE_TOO_NEW',
       `${several(left.map(({ name }) => name))} would keep a kubelet of ${left[0]!.version!.slice(1)}, which is newer than an API server of ${wanted}`,
-      'a kubelet may never be newer: run it for all hosts when they can be reached, or take these nodes out first (slipway remove)',
+      'a kubelet may never be newer: run it for all hosts when they can be reached, or remove these nodes first (slipway remove)',
     );
   const [etcd] = versionsOf(context, 'etcd');
   if (etcd && semver.gt(etcd.version, context.versions.etcd))
     emit({
       code: 'warning',
       message: `etcd stays at ${etcd.version}, and keeps everything that was written since the upgrade`,
-      hint: `an older one does not start with these data; what was there before the upgrade is in the snapshot in ${SNAPSHOTS}`,
+      hint: `an older etcd cannot start with this data; the data from before the upgrade is in the snapshot in ${SNAPSHOTS}`,
     });
 }
 

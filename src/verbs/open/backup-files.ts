@@ -62,10 +62,10 @@ function accessKey(bytes: Buffer, where: Where): Buffer {
     new SlipwayError(message, { code: 'BACKUP_CREDENTIALS_INVALID', category: 'usage', where, hint });
   if (!id || !secret || /["\\\s]/.test(id))
     throw refuse(
-      'there is no access key in the file of credentials',
+      'there is no access key in the credentials file',
       'It needs three lines: [default], aws_access_key_id = ..., aws_secret_access_key = ...',
     );
   if (valueOf('aws_session_token') !== undefined)
-    throw refuse('this access key is for a session, and ends before long', 'Make a key that stays, for a user who may do nothing else.');
+    throw refuse('this access key is a temporary session key and will expire', 'Create a long-lived key for a user with no other permissions.');
   return Buffer.from(`${id}\n${secret}\n`);
 }

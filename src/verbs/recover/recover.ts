@@ -70,7 +70,7 @@ async function gatherAll(open: OpenCluster): Promise<Context> {
   } catch (error) {
     if (!isSlipwayError(error) || error.category !== 'unreachable' || beingRecovered(open.state.inventory()).length === 0) throw error;
     const causes = error instanceof SlipwayErrors ? error.errors : [error];
-    const hint = 'make them reachable, or take them out with slipway remove HOST --dead; then run slipway state recover again';
+    const hint = 'make them reachable, or remove them with slipway remove HOST --dead; then run slipway state recover again';
     throw new SlipwayErrors(
       'the keys are recovered, but replacing the CAs needs all hosts',
       { code: 'RECOVERY_HOST_UNREACHABLE', category: 'unreachable', hint },
