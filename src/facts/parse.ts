@@ -179,7 +179,7 @@ function split(stdout: string): Map<string, string[]> {
     if (name !== undefined && (lines !== undefined || name === 'begin')) sections.set(name, (lines = rest ? [rest] : []));
     else if (line !== '') lines?.push(line);
   }
-  throw new SlipwayError(lines === undefined ? 'the host printed no facts' : 'the host stopped in the middle of its facts', {
+  throw new SlipwayError(lines === undefined ? 'the host printed no facts' : 'the facts from the host are incomplete', {
     code: 'FACTS_INCOMPLETE',
     category: 'failed',
     evidence: stdout.slice(-500),

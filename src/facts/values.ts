@@ -51,6 +51,6 @@ export function hostnameOf(text: string, host: string | undefined): string {
     code: 'HOST_NAME_INVALID',
     category: 'refused',
     where: host === undefined ? {} : { host },
-    hint: 'Nothing was done with it. See who gave the host that name, then: hostnamectl set-hostname NAME.',
+    hint: 'The name was not used. Find out who set it, then run: hostnamectl set-hostname NAME.',
   });
 }

@@ -9,8 +9,8 @@ export const architecture: PreflightCheck = {
         ? []
         : [
             finding('error', name, {
-              what: `its system is for the processor architecture ${arch}`,
-              hint: 'There are binaries for amd64 and arm64 only; on a 64-bit processor install a 64-bit system.',
+              what: `its operating system is built for the ${arch} architecture`,
+              hint: 'There are binaries for amd64 and arm64 only; on a 64-bit CPU, install a 64-bit operating system.',
             }),
           ],
     ),

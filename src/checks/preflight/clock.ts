@@ -4,7 +4,7 @@ import { finding, type PreflightCheck, type PreflightContext, type PreflightFind
 const tolerated = { warning: 2_000, error: 30_000 };
 
 const hint =
-  'Run a time service there: timedatectl set-ntp true (systemd-timesyncd or chrony), then timedatectl to see whether it is synchronised.';
+  'Run a time service there: timedatectl set-ntp true (systemd-timesyncd or chrony), then timedatectl to see whether it is synchronized.';
 
 export const clock: PreflightCheck = {
   id: 'clock',

@@ -15,8 +15,8 @@ export const cloudInit: PreflightCheck = {
     perHost(context, ({ name }, facts) => [
       isUnfinished(facts)
         ? finding('error', name, {
-            what: 'cloud-init is still at work',
-            hint: 'Wait for it: cloud-init status --wait there, which also tells when it has failed.',
+            what: 'cloud-init is still running',
+            hint: 'Wait for it: cloud-init status --wait there, which also reports failures.',
           })
         : undefined,
     ]),

@@ -16,14 +16,14 @@ export const directories: PreflightCheck = {
     perHost(context, (host, facts) => [
       ...[...new Map(movedDirectories(host, facts).map(({ link, to }) => [link, to]))].map(([link, to]) =>
         finding(isOurs(facts) ? 'warning' : 'error', host.name, {
-          what: `${link} leads to ${to} by a link`,
+          what: `${link} is a symlink to ${to}`,
           hint: `Mount it there instead: remove the link, write "${to} ${link} none bind 0 0" to /etc/fstab, then mkdir ${link} and mount ${link}.`,
         }),
       ),
       ...unmountedDirectories(host, facts).map((path) =>
         finding('error', host.name, {
           what: `the disk for ${path} is not mounted`,
-          hint: `mount ${path}; what is there now and still needed goes onto the disk first, while no daemon runs. To do without that disk, take it out of /etc/fstab, or delete its mount unit, and run systemctl daemon-reload.`,
+          hint: `mount ${path}; first, with the daemons stopped, move any data you still need from that directory to the disk. To do without that disk, remove it from /etc/fstab, or delete its mount unit, and run systemctl daemon-reload.`,
         }),
       ),
     ]),

@@ -91,8 +91,8 @@ function usable(host: string, disks: readonly (Disk | undefined)[], facts: Facts
       : [
           // Where a host serves like this already, it has another snapshotter.
           finding(isOurs(facts) ? 'warning' : 'error', host, {
-            what: `${overlay.path} lies on ${overlay.type!}, on which containers cannot be stacked`,
-            hint: `Mount a file system of another type there, such as ext4 or xfs${overlay.type === 'zfs' ? ' on a zvol; ZFS itself will do from 2.2 on' : ''}.`,
+            what: `${overlay.path} is on ${overlay.type!}, which cannot hold container overlay file systems`,
+            hint: `Mount a file system of another type there, such as ext4 or xfs${overlay.type === 'zfs' ? ' on a zvol; ZFS 2.2 or newer works directly' : ''}.`,
           }),
         ]),
   ];
@@ -121,7 +121,7 @@ function room({ host, wanted, disk, ours }: Question): PreflightFinding[] {
     if (!short && (ours || free >= better)) return [];
     return [
       finding(short && !ours ? 'error' : 'warning', host, {
-        what: `${size(free)} free for ${list(paths)}; ${short ? `${size(least)} are the least` : `${size(better)} are better`}`,
+        what: `${size(free)} free for ${list(paths)}; ${short ? `${size(least)} required` : `${size(better)} recommended`}`,
         hint: 'Free some space, enlarge the file system, or mount another one there.',
       }),
     ];

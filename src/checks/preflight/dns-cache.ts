@@ -10,7 +10,7 @@ export const dnsCache: PreflightCheck = {
       if (pods.length === 0) return [];
       return [
         finding('error', name, {
-          what: `its DNS cache is not in the cluster file any more, and pods that still ask it would wait seconds for names: ${several(pods, 'pods')}`,
+          what: `its DNS cache is no longer in the cluster file, and DNS lookups would take seconds in pods that still use it: ${several(pods, 'pods')}`,
           hint: 'Set spec.addons.coredns.nodeLocalCache to retiring and apply, replace these pods (kubectl rollout restart, or delete them), then set it to false.',
         }),
       ];

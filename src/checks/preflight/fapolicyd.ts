@@ -18,7 +18,7 @@ export const fapolicyd: PreflightCheck = {
     perHost(context, ({ name }, facts) => [
       facts.fapolicyd
         ? finding('error', name, {
-            what: 'fapolicyd is at work, and lets nothing run that no package brought',
+            what: 'fapolicyd is active and blocks programs that were not installed from a package',
             hint: `Allow it: printf 'allow perm=any all : dir=%s/\\n' ${PROGRAM_DIRECTORIES.join(' ')} >/etc/fapolicyd/rules.d/30-slipway.rules, then fagenrules --load.`,
           })
         : undefined,

@@ -8,7 +8,7 @@ import type { Facts } from '../../facts/facts.ts';
 import { finding, isOurs, list, perHost, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
 const RELOAD =
-  'firewalld is reloaded for it and forgets what was set without --permanent, a port of SSH too: keep that first, with firewall-cmd --runtime-to-permanent.';
+  'This reloads firewalld, which discards rules set without --permanent, including any for SSH: save them first with firewall-cmd --runtime-to-permanent.';
 
 /** Says what we will deal with, so that nobody is surprised by the plan, and refuses what we cannot. */
 export const firewall: PreflightCheck = {
@@ -27,7 +27,7 @@ export const firewall: PreflightCheck = {
         active.length > 0
           ? finding('warning', name, {
               what: `${list(active)} ${active.length === 1 ? 'is' : 'are'} active`,
-              hint: `It stays on: the plan has it let in ${opened(context, host)}, in its own language, and reset removes that.${found.firewalld ? ` ${RELOAD}` : ''}`,
+              hint: `It stays on: the plan adds native rules that allow ${opened(context, host)}, and reset removes them.${found.firewalld ? ` ${RELOAD}` : ''}`,
             })
           : undefined,
         iptables.forwardPolicy === 'DROP'
@@ -41,26 +41,26 @@ export const firewall: PreflightCheck = {
         ...(active.length > 0 ? [] : otherDrops(facts)).map(({ family, table, chain, hook }) =>
           finding('warning', name, {
             what: `nftables drops ${hook === 'forward' ? 'forwarded' : 'incoming'} packets by default (chain ${family} ${table} ${chain})`,
-            hint: `They stay: the plan has them let in ${opened(context, host)}, by rules that are marked "slipway", and reset removes these.`,
+            hint: `The chain stays: the plan adds rules marked "slipway" that allow ${opened(context, host)}, and reset removes them.`,
           }),
         ),
         keptIn(context, host, facts),
         found.nftablesService && active.length === 0
           ? finding('warning', name, {
               what: 'nftables.service is enabled: every reload of it flushes all rules, those of kube-proxy and flannel too',
-              hint: 'The plan has them put back after each start and reload of it. Better still, let /etc/nftables.conf flush only tables of its own.',
+              hint: 'The plan restores them after each start and reload of the service. Preferably, make /etc/nftables.conf flush only its own tables.',
             })
           : undefined,
         found.saved !== undefined
           ? finding('warning', name, {
-              what: `${found.saved} has rules of a cluster: one that cannot be loaded at the next boot leaves the host without its own, too`,
-              hint: `Take them out, now and whenever you save the rules: sed -i -E '/(KUBE|FLANNEL|CNI|SLIPWAY)-/d' ${found.saved}`,
+              what: `${found.saved} contains cluster rules: if one fails to load at the next boot, the host’s own rules are not loaded either`,
+              hint: `Remove them, now and whenever you save the rules: sed -i -E '/(KUBE|FLANNEL|CNI|SLIPWAY)-/d' ${found.saved}`,
             })
           : undefined,
         network !== undefined
           ? finding('warning', name, {
-              what: `its network ${network} is not private, or wider than /16: firewalls admit its address alone`,
-              hint: 'If all of that network is yours, write it to network.nodeCidrs: then hosts that join later are admitted by all others at once.',
+              what: `its network ${network} is not private, or wider than /16: firewalls allow only its address`,
+              hint: 'If all of that network is yours, add it to network.nodeCidrs: all firewalls then allow hosts that join later.',
             })
           : undefined,
       ];
@@ -77,15 +77,15 @@ function beyondUs({ cluster: { network } }: PreflightContext, host: Host, facts:
   return [
     facts.firewall.legacyDrops && facts.iptables.mode === 'nft'
       ? finding(isOurs(facts) ? 'warning' : 'error', host.name, {
-          what: 'rules of iptables-legacy drop packets, and its iptables writes to nftables, where nothing can undo that',
-          hint: 'Have all use the same: update-alternatives --config iptables, and reboot. Or let the cluster through there yourself, and say --skip-check firewall.',
+          what: 'iptables-legacy rules drop packets, and its iptables command writes to nftables, which cannot override them',
+          hint: 'Use a single backend: update-alternatives --config iptables, and reboot. Or allow the cluster traffic yourself, and pass --skip-check firewall.',
         })
       : undefined,
     // kubernetes, issue 72236
     network.proxy.mode === 'ipvs' && isNode(host) && hasFirewall(facts) && !hasIpvs
       ? finding('error', host.name, {
-          what: 'its firewall would keep pods from all Services, whose addresses are its own with network.proxy.mode: ipvs',
-          hint: `Choose the mode nftables or iptables. Or let in all from ${network.podCidr} to ${network.serviceCidr} yourself, and say --skip-check firewall.`,
+          what: 'its firewall would block pods from all Services, whose addresses are local with network.proxy.mode: ipvs',
+          hint: `Choose the mode nftables or iptables. Or allow all traffic from ${network.podCidr} to ${network.serviceCidr} yourself, and pass --skip-check firewall.`,
         })
       : undefined,
   ].filter((one) => one !== undefined);
@@ -96,8 +96,8 @@ function keptIn({ cluster: { network } }: PreflightContext, host: Host, facts: F
   const found = facts.firewall.dropChains?.find(({ hook }) => hook === 'output');
   if (found === undefined || isOurs(facts) || !isNode(host)) return undefined;
   return finding('warning', host.name, {
-    what: `outgoing packets are dropped by default (chain ${found.family} ${found.table} ${found.chain}), and the plan lets none out`,
-    hint: `Let out all to ${network.podCidr} and ${network.serviceCidr}, and the cluster's ports to its hosts: or no probe of a pod succeeds.`,
+    what: `outgoing packets are dropped by default (chain ${found.family} ${found.table} ${found.chain}), and the plan adds no outbound rules`,
+    hint: `Allow all outbound traffic to ${network.podCidr} and ${network.serviceCidr}, and the cluster's ports to its hosts; otherwise all pod probes fail.`,
   });
 }
 
@@ -113,8 +113,8 @@ function guestsCutOff({ cluster: { network } }: PreflightContext, host: Host, fa
     ? `ufw route allow in on ${bridge} out on ${bridge}`
     : `iptables -I FORWARD -i ${bridge} -o ${bridge} -j ACCEPT, the same for IPv6 or in nftables, and at every boot`;
   return finding(isOurs(facts) ? 'warning' : 'error', host.name, {
-    what: `the guests on ${list(bridges)} would be cut off: a node shows its firewall what bridges pass on, and that drops what is forwarded`,
-    hint: `Let them pass (${rule}), and say --skip-check firewall.`,
+    what: `the guests on ${list(bridges)} would be cut off: on a node, bridged traffic goes through the firewall, which drops forwarded packets`,
+    hint: `Allow their traffic (${rule}), and pass --skip-check firewall.`,
   });
 }
 

@@ -13,7 +13,7 @@ export const hostname: PreflightCheck = {
         return [
           finding('warning', name, {
             what: `its hostname is ${facts.hostname || 'empty'} now, and it stays the node ${name}`,
-            hint: `Give it back its name with ${sh`hostnamectl set-hostname ${name}`}; to make it another node, remove it and join it again.`,
+            hint: `Restore its hostname with ${sh`hostnamectl set-hostname ${name}`}; to make it another node, remove it and join it again.`,
           }),
         ];
       if (named && actual !== name)
@@ -34,7 +34,7 @@ export const hostname: PreflightCheck = {
         return [
           finding('error', name, {
             what: `its hostname ${facts.hostname === '' ? 'is empty' : `${facts.hostname} cannot be a node name`}`,
-            hint: 'A node name has at most 63 lower case letters, digits, dots and dashes, starts and ends with a letter or digit, and is no address: hostnamectl set-hostname NAME.',
+            hint: 'A node name has at most 63 lower case letters, digits, dots and dashes, starts and ends with a letter or digit, and is not an IP address: hostnamectl set-hostname NAME.',
           }),
         ];
       return [];

@@ -85,8 +85,8 @@ export function preflightError(findings: readonly Finding[], all: readonly strin
   const errors = findings.filter(({ severity }) => severity === 'error');
   if (errors.length === 0) return undefined;
   return new SlipwayErrors(
-    `${errors.length === 1 ? 'one thing stands' : `${errors.length} things stand`} in the way; nothing was changed`,
-    { code: 'PREFLIGHT_FAILED', category: 'refused', hint: 'Mend what is named and run the same command again.' },
+    `${errors.length === 1 ? 'one preflight error' : `${errors.length} preflight errors`}; nothing was changed`,
+    { code: 'PREFLIGHT_FAILED', category: 'refused', hint: 'Fix the reported problems and run the same command again.' },
     errors.map(
       ({ check, hosts, what, hint }) =>
         new SlipwayError(hosts.length === 0 ? what : `${nearlyAll(hosts, all) ?? list(hosts)}: ${what}`, {

@@ -12,7 +12,7 @@ export const inotify: PreflightCheck = {
       return [
         finding('warning', name, {
           what: `fs.inotify.max_user_instances is ${inotifyInstances}: kubelets then fail with "too many open files"`,
-          hint: `Run sysctl -w fs.inotify.max_user_instances=8192${container === undefined ? '' : ' on the machine that carries this container'}, and write it to /etc/sysctl.d/ there.`,
+          hint: `Run sysctl -w fs.inotify.max_user_instances=8192${container === undefined ? '' : ' on the container’s host'}, and write it to /etc/sysctl.d/ there.`,
         }),
       ];
     }),

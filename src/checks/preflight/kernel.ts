@@ -25,7 +25,7 @@ const needs: readonly Need[] = [
   {
     missing: ({ kernelFeatures }) => !kernelFeatures.overlay,
     module: 'overlay',
-    what: 'the kernel has no overlay file system, on which containers stand',
+    what: 'the kernel has no overlay file system, which containers require',
     hint: load('overlay'),
   },
   {
@@ -58,7 +58,7 @@ const needs: readonly Need[] = [
     when: ({ network }) => network.flannel.backend === 'udp',
     // flannel, pkg/backend/udp/udp.go
     missing: ({ arch }) => arch !== 'amd64',
-    what: 'flanneld has no network.flannel.backend: udp for this processor, only for amd64',
+    what: 'flanneld has no network.flannel.backend: udp for this architecture, only for amd64',
     hint: 'Choose backend: vxlan.',
   },
   {
@@ -71,7 +71,7 @@ const needs: readonly Need[] = [
   {
     when: ({ network }) => network.proxy.mode === 'nftables',
     missing: ({ kernelFeatures, kernel }) => !kernelFeatures.nftables || !atLeast(kernel, '5.13'),
-    what: 'the kernel is not fit for network.proxy.mode: nftables, which needs nf_tables of Linux 5.13 or newer',
+    what: 'the kernel does not support network.proxy.mode: nftables, which needs nf_tables of Linux 5.13 or newer',
     hint: 'Choose mode: iptables, or upgrade the kernel.',
   },
 ];
@@ -84,7 +84,7 @@ function barred(host: string, facts: Facts, wanted: string | undefined): Preflig
   const { module, file } = found;
   return finding(isOurs(facts) && !unloaded.includes(module) ? 'warning' : 'error', host, {
     what: `${file} keeps the kernel module ${module} from being loaded, which a node needs at every boot`,
-    hint: `Take its lines about ${module} out of that file; Slipway does not undo a host's hardening.`,
+    hint: `Remove the lines about ${module} from that file; Slipway does not undo a host's hardening.`,
   });
 }
 
@@ -100,13 +100,13 @@ function confined(context: PreflightContext, host: string, facts: Facts): (Prefl
     lacks.includes('sysctls') && wrong.length > 0
       ? finding(severity, host, {
           what: 'it is a container that cannot set the kernel parameters that a node needs',
-          hint: `On the machine that carries it, run sysctl -w ${wrong.map(([key, value]) => `${key}=${value}`).join(' ')}, and write them to /etc/sysctl.d/ there.`,
+          hint: `On the container’s host, run sysctl -w ${wrong.map(([key, value]) => `${key}=${value}`).join(' ')}, and write them to /etc/sysctl.d/ there.`,
         })
       : undefined,
     lacks.includes('kmsg')
       ? finding(severity, host, {
           what: 'it is a container that cannot read /dev/kmsg, so the kubelet cannot start',
-          hint: 'Give it that device of the machine that carries it, or a link of that name to /dev/console at every boot.',
+          hint: 'Pass that device through from the container’s host, or link it to /dev/console at every boot.',
         })
       : undefined,
   ];

@@ -14,17 +14,17 @@ const origins: Readonly<Record<string, string>> = {
   k0s: 'Run k0s stop and k0s reset there.',
   microk8s: 'Run snap remove --purge microk8s there.',
   minikube: 'Run minikube delete there.',
-  openshift: 'Install this host anew.',
+  openshift: 'Reinstall this host.',
 };
 
 /** What any of those may leave, and what we leave ourselves. */
 const unclear: Readonly<Record<string, { what: string; hint: string }>> = {
   kubernetes: {
-    what: 'a Kubernetes of unknown origin was there',
-    hint: 'If nothing of it is needed any more, remove these paths. Files that flags of yours name belong outside of /etc/kubernetes.',
+    what: 'files from an unknown Kubernetes installation exist',
+    hint: 'If they are no longer needed, remove these paths. Keep files referenced by custom flags outside /etc/kubernetes.',
   },
   cni: {
-    what: 'a network configuration of somebody else is there',
+    what: 'another CNI configuration exists',
     hint: 'Remove the file if nothing uses it: the container runtime takes the first configuration it finds.',
   },
 };
@@ -52,26 +52,26 @@ export const leftovers: PreflightCheck = {
         dropIns.length === 0
           ? undefined
           : finding('warning', name, {
-              what: `drop-ins change units of ours: ${list(dropIns)}`,
-              hint: 'They stay, and are in force. Flags belong into spec.components, where they are checked and reach every host.',
+              what: `drop-ins override units managed by Slipway: ${list(dropIns)}`,
+              hint: 'They are kept and remain in effect. Put flags in spec.components, where they are validated and applied to every host.',
             }),
         units.length === 0 || isOurs(facts)
           ? undefined
           : finding('error', name, {
-              what: `units or drop-ins with names of ours are there: ${list(units)}`,
-              hint: 'Stop them and remove them, with the package that brought them (dpkg -S or rpm -qf tells which).',
+              what: `existing units or drop-ins use the names of Slipway’s units: ${list(units)}`,
+              hint: 'Stop them and remove them, with the package that installed them (dpkg -S or rpm -qf shows which).',
             }),
         packaged.length === 0
           ? undefined
           : finding('warning', name, {
-              what: `a package has brought another containerd (${list(packaged)}), and takes ours for its own: its removal stops ours`,
-              hint: 'Keep our config.toml when an upgrade of it asks, and run slipway repair after you have removed it.',
+              what: `a package installed another containerd (${list(packaged)}) with the same unit name: removing it stops Slipway’s containerd`,
+              hint: 'Keep Slipway’s config.toml if a package upgrade asks, and run slipway repair after removing the package.',
             }),
         containerd.length === 0
           ? undefined
           : finding('warning', name, {
-              what: `a containerd of somebody else${facts.firewall.docker ? " (docker's)" : ''} is there: ${list(containerd)}`,
-              hint: 'It is left alone: ours runs beside it, as slipway-containerd.service, with a socket and directories of its own.',
+              what: `another containerd${facts.firewall.docker ? " (docker's)" : ''} is installed: ${list(containerd)}`,
+              hint: 'It is left alone: Slipway’s containerd runs alongside it as slipway-containerd.service, with its own socket and directories.',
             }),
       ];
     }),

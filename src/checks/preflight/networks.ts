@@ -26,7 +26,7 @@ function withoutWay(host: string, { cluster, facts }: { cluster: Cluster; facts:
   if (!(service in facts.routesTo) || facts.routesTo[service] !== undefined) return undefined;
   return finding(isOurs(facts) ? 'warning' : 'error', host, {
     what: `it has no default route, without which it reaches no Service (network.serviceCidr ${cluster.network.serviceCidr})`,
-    hint: 'Any will do, also one that leads nowhere: ip route add default dev INTERFACE metric 4000, and the same in its network configuration.',
+    hint: 'Any default route works, even a dummy one: ip route add default dev INTERFACE metric 4000, and the same in its network configuration.',
   });
 }
 
@@ -37,7 +37,7 @@ function detour({ name, privateAddress }: Host, { podCidr, facts }: { podCidr: s
   // Without a default route the main table may have been asked first, and have no answer until there are pods.
   const isSure = !isOurs(facts) && facts.routes.some(({ destination }) => destination === 'default');
   return finding(isSure ? 'error' : 'warning', name, {
-    what: `a rule sends what comes from ${found.from} by the routes of table ${found.table}: pods would get no answers from their node`,
+    what: `a routing rule sends traffic from ${found.from} through table ${found.table}: pods would get no replies from their node`,
     hint: `Put a rule before it: ip rule add to ${podCidr} lookup main pref 1, and the same in its network configuration.`,
   });
 }
@@ -54,7 +54,7 @@ interface Question {
 function collisions({ field, cidr, host, facts, nodes }: Question): PreflightFinding[] {
   if (parseNetwork(cidr) === undefined) return [];
   const hint = `Choose another ${field} in the cluster file; it cannot be changed later.`;
-  const error = (what: string): PreflightFinding => finding('error', host, { what: `${what} lies in ${field} ${cidr}`, hint });
+  const error = (what: string): PreflightFinding => finding('error', host, { what: `${what} is inside ${field} ${cidr}`, hint });
   const ours = isOurs(facts);
 
   const left = ours
@@ -89,7 +89,7 @@ function collisions({ field, cidr, host, facts, nodes }: Question): PreflightFin
     const where = `its route to ${destination}${device === '' ? '' : ` (${device})`}`;
     if (parseNetwork(destination)!.prefix >= size) return error(where);
     return finding('warning', host, {
-      what: `${where} covers ${field} ${cidr}: hosts that live there cannot be reached from this cluster`,
+      what: `${where} covers ${field} ${cidr}: hosts in that range cannot be reached from this cluster`,
       hint: `If there are such hosts, choose another ${field} in the cluster file; it cannot be changed later.`,
     });
   });

@@ -25,17 +25,17 @@ function own({ name, privateAddress }: Host, facts: Facts): PreflightFinding | u
   if (privateAddress === undefined) return finding('error', name, { what: 'it has no IPv4 address that the other nodes could use', hint });
   if (!isIPv4(privateAddress))
     return finding('error', name, {
-      what: `its private address ${privateAddress} is no IPv4 address; IPv6 clusters are not supported yet`,
+      what: `its private address ${privateAddress} is not an IPv4 address; IPv6 clusters are not supported yet`,
       hint,
     });
   if (present.includes(privateAddress)) return undefined;
   if (interfaceWith(facts, privateAddress) !== undefined)
     return finding('error', name, {
-      what: `its private address ${privateAddress} is on lo alone, by which no pod network can be led`,
-      hint: 'Give it to the interface that leads to the other hosts, or set privateAddress in the cluster file to an address of that.',
+      what: `its private address ${privateAddress} is only on lo, which cannot carry the pod network`,
+      hint: 'Assign it to the interface that reaches the other hosts, or set privateAddress in the cluster file to an address of that interface.',
     });
   return finding('error', name, {
-    what: `its private address ${privateAddress} is on none of its interfaces (it may be translated on the way)`,
+    what: `its private address ${privateAddress} is on none of its interfaces (it may be behind NAT)`,
     hint,
   });
 }
@@ -64,7 +64,7 @@ function device({ cluster }: PreflightContext, host: Host, facts: Facts): Prefli
   const holder = interfaceWith(facts, host.privateAddress)?.name;
   if (holder !== device.name && taken.includes(holder) && !taken.includes(device.name))
     return finding('warning', host.name, {
-      what: `pods would be sent to other nodes by ${device.name}, and the host reaches these by ${holder!}`,
+      what: `pod traffic to other nodes would use ${device.name}, but the host reaches them through ${holder!}`,
       hint: `Set interface in the cluster file to ${holder!}, or leave it out.`,
     });
   return undefined;

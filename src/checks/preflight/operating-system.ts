@@ -24,7 +24,7 @@ export const operatingSystem: PreflightCheck = {
       if (!system.proven)
         return [
           finding('warning', name, {
-            what: `${facts.os.prettyName} is known, but not part of the tests on real hosts`,
+            what: `${facts.os.prettyName} is recognized, but not tested on real hosts`,
             hint: 'Try it with a host that you can spare first, and report what you see.',
           }),
         ];

@@ -24,7 +24,7 @@ export const ports: PreflightCheck = {
             isInTheWay(socket.process),
         );
         if (holder === undefined) return [];
-        const nameless = protocol === 'udp' ? 'a link of the kernel (wg show names it)' : 'a process that could not be named';
+        const nameless = protocol === 'udp' ? 'a kernel interface (see wg show)' : 'an unidentified process';
         const at = `${holder.address === '*' ? '' : `${holder.address}:`}${port}`;
         return [
           finding('error', host.name, {

@@ -41,20 +41,20 @@ export const reachability: PreflightCheck = {
         ? []
         : [
             finding('error', [], {
-              what: `the firewall of ${several(untold)} does not admit the new hosts yet, and this run would not tell it`,
+              what: `the firewall of ${several(untold)} does not allow the new hosts yet, and this run would not update it`,
               hint: 'Add them with slipway join, or run slipway apply without --limit.',
             }),
           ]),
       ...untried.map((host) =>
         finding('warning', host, {
-          what: 'behind its firewall it does not show whether another one, such as a security group, lets the other hosts pass',
-          hint: 'What filters between hosts must let the same pass that the plan has its own firewall let in.',
+          what: 'its firewall prevents checking whether an external one, such as a security group, allows the other hosts',
+          hint: 'Any firewall between the hosts must allow the same traffic that the plan allows in the host firewall.',
         }),
       ),
       ...Object.entries(network.silent).map(([host, reason]) =>
         finding('warning', host, {
-          what: `whether other hosts reach it, and it them, could not be tried: ${reason}`,
-          hint: 'The ways between all other hosts were tried; slipway verify --network shows them.',
+          what: `connectivity to and from the other hosts could not be tested: ${reason}`,
+          hint: 'Connections between all other hosts were tested; slipway verify --network shows them.',
         }),
       ),
     ];
@@ -88,7 +88,7 @@ function wayOut({ from, to, what, both }: Bundle, hosts: Readonly<Record<string,
   const managed = (kind: 'firewalld' | 'ufw'): string[] => ends.filter((host) => hosts[host]?.firewall[kind] === true);
   const [firewalld, ufw] = [managed('firewalld'), managed('ufw')];
   return [
-    `Let ${ports} in ${both || from === to ? 'on these hosts, each from the others,' : `on ${several(to)} from ${several(from)},`} and through whatever filters between them (security groups too).`,
+    `Allow ${ports} ${both || from === to ? 'on these hosts, each from the others,' : `on ${several(to)} from ${several(from)},`} and in any firewall between them (including security groups).`,
     ...(firewalld.length > 0
       ? [
           `firewalld on ${several(firewalld)}: firewall-cmd --permanent ${what.map((one) => one.replace(/^(\w+) port (\d+).*/, '--add-port=$2/$1')).join(' ')} && firewall-cmd --reload.`,

@@ -13,7 +13,7 @@ export const resolver: PreflightCheck = {
       if (missing)
         return [
           finding('error', name, {
-            what: `${path} is missing, or a link to nowhere: no pod starts without it`,
+            what: `${path} is missing, or a broken symlink: no pod starts without it`,
             hint: 'Write one with a line such as nameserver 192.0.2.53, or start the resolver that it is linked to.',
           }),
         ];
@@ -21,8 +21,8 @@ export const resolver: PreflightCheck = {
         return [
           finding('warning', name, {
             what: othersHaveOne(context)
-              ? `${path} names no name server, though other nodes have one: slipway apply keeps CoreDNS away from there`
-              : `${path} names no name server: pods will resolve names of the cluster only`,
+              ? `${path} lists no name server, though other nodes have one: slipway apply keeps CoreDNS off this node`
+              : `${path} lists no name server: pods will resolve only cluster names`,
             hint: 'Where there is one, add a line such as nameserver 192.0.2.53.',
           }),
         ];
@@ -42,7 +42,7 @@ export const resolver: PreflightCheck = {
         finding(severity, name, {
           what: `${path} names only ${list(nameservers)}, ${isLocal ? 'which inside a pod is the pod itself' : 'and pods reach nothing by IPv6'}`,
           hint: isLocal
-            ? `Add a name server that can be reached from elsewhere to ${path}: the one that the local resolver asks.`
+            ? `Add a name server that can be reached from elsewhere to ${path}: the upstream server of the local resolver.`
             : `Add one with an IPv4 address to ${path}.`,
         }),
       ];

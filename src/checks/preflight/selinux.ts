@@ -9,7 +9,7 @@ export const selinux: PreflightCheck = {
       facts.selinux === 'enforcing' || facts.boot?.selinux
         ? [
             finding(isOurs(facts) ? 'warning' : 'error', name, {
-              what: `SELinux is enforcing${facts.selinux === 'enforcing' ? '' : ' from the next boot on'}, and its policy keeps HAProxy from the ports of the API`,
+              what: `SELinux is enforcing${facts.selinux === 'enforcing' ? '' : ' from the next boot on'}, and its policy blocks HAProxy from the API ports`,
               hint: 'Make it permissive (setenforce 0, and SELINUX=permissive in /etc/selinux/config). With a policy of your own: --skip-check selinux; ausearch -m avc -ts recent shows what it denies.',
             }),
           ]

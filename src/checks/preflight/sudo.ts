@@ -8,8 +8,8 @@ export const sudo: PreflightCheck = {
     perHost(context, ({ name }, facts) => [
       facts.sudoRecords
         ? finding(isOurs(facts) ? 'warning' : 'error', name, {
-            what: 'sudo writes down all that it is sent (log_input): private keys too, for whoever reads that log',
-            hint: 'Exempt the user of Slipway with visudo: Defaults:USER !log_input. Or say --skip-check sudo, where that log is as safe as the keys.',
+            what: 'sudo logs all input (log_input), which exposes private keys to anyone who can read that log',
+            hint: 'Exempt Slipway’s SSH user with visudo: Defaults:USER !log_input. Or pass --skip-check sudo if that log is as well protected as the keys.',
           })
         : undefined,
     ]),

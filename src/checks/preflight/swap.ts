@@ -11,7 +11,7 @@ export const swap: PreflightCheck = {
       if (facts.swap.length === 0)
         return later.map((service) =>
           finding('warning', name, {
-            what: `${service} makes swap again at the next boot, and the kubelet will not start then`,
+            what: `${service} re-enables swap at the next boot, and the kubelet will not start then`,
             hint: `Run ${sh`systemctl disable ${service}`}.`,
           }),
         );

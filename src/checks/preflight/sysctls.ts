@@ -24,7 +24,7 @@ export const sysctls: PreflightCheck = {
         const should = needed[key === 'net.ipv4.conf.all.forwarding' ? 'net.ipv4.ip_forward' : key];
         const file = fileOf(place);
         if (should === undefined || suffices(key, value, should) || (file !== LAST && nameOf(file) <= nameOf(SYSCTL_FILE))) return [];
-        const when = file === LAST ? 'whenever tuned starts or somebody runs sysctl --system' : 'at the next boot';
+        const when = file === LAST ? 'whenever tuned starts or sysctl --system is run' : 'at the next boot';
         return [
           finding('warning', name, {
             what: `${place} sets ${key} to ${value} ${when}, after ${nameOf(SYSCTL_FILE)}`,

@@ -13,6 +13,6 @@ export const authorities: UpgradeCheck = {
     Object.entries(inventory.authorities).flatMap(([name, { notAfter }]) =>
       notAfter - now > YEAR
         ? []
-        : [finding('warning', `the authority ${name} ends in ${age(notAfter - now)}`, 'no certificate that it signs lasts longer')],
+        : [finding('warning', `the CA ${name} expires in ${age(notAfter - now)}`, 'certificates that it signs expire no later than that')],
     ),
 };

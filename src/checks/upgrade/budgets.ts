@@ -23,17 +23,17 @@ export const budgets: UpgradeCheck = {
       const stay = `${several(
         pods.map(({ pod, node }) => `${pod} on ${node}`),
         'pods',
-      )} cannot leave`;
+      )} cannot be evicted`;
       return wanted >= counted
         ? finding(
             'error',
-            `the disruption budget ${budget} wants ${wanted} healthy pods, and there are never more than ${counted}: ${stay}`,
-            `run one pod more, or let one be away (maxUnavailable: 1), ${UNLESS_LIFTED}`,
+            `the PodDisruptionBudget ${budget} requires ${wanted} healthy pods, and there are never more than ${counted}: ${stay}`,
+            `add a replica, or allow one to be unavailable (maxUnavailable: 1), ${UNLESS_LIFTED}`,
           )
         : finding(
             'warning',
-            `the disruption budget ${budget} wants ${wanted} healthy pods, and of ${counted} there are ${healthy} now: ${stay} before there are more`,
-            'the upgrade waits for them when their node has its turn, as long as --drain-timeout says: look why the others are not ready',
+            `the PodDisruptionBudget ${budget} requires ${wanted} healthy pods, and ${healthy} of ${counted} are healthy now: ${stay} until more are`,
+            'the upgrade waits for them when it drains their node, up to --drain-timeout: check why the others are not ready',
           );
     });
   },

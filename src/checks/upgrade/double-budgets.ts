@@ -17,10 +17,10 @@ export const doubleBudgets: UpgradeCheck = {
     return [...groupBy(doubled, ({ budgets }) => budgets)].map(([budgets, pods]) =>
       finding(
         'error',
-        `the disruption budgets ${budgets} select the same pods, and Kubernetes evicts none that has more than one: ${several(
+        `the PodDisruptionBudgets ${budgets} select the same pods, and Kubernetes does not evict a pod that has more than one: ${several(
           pods.map(({ where }) => where),
           'pods',
-        )} cannot leave`,
+        )} cannot be evicted`,
         'delete all but one of these budgets, or narrow their selectors',
       ),
     );

@@ -16,8 +16,8 @@ export const localFiles: UpgradeCheck = {
         : [
             finding(
               'warning',
-              `what is in emptyDir volumes is lost when its pod moves: ${several(empty, 'pods')}`,
-              'what has to stay belongs in a persistent volume',
+              `data in emptyDir volumes is lost when its pod moves: ${several(empty, 'pods')}`,
+              'store data that must be kept in a persistent volume',
             ),
           ]),
       ...(bound.length === 0

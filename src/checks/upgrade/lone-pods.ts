@@ -14,7 +14,7 @@ export const lonePods: UpgradeCheck = {
       if (pod.startsWith(VERIFY_NAMESPACE_PREFIX)) return [];
       return finding(
         'error',
-        `the pod ${pod} on ${node} has no controller: nobody starts it again elsewhere`,
+        `the pod ${pod} on ${node} has no controller: it will not be recreated on another node`,
         'delete it, or have a Deployment run it',
       );
     }),

@@ -15,8 +15,8 @@ export const members: UpgradeCheck = {
       .map(({ name }) =>
         finding(
           'error',
-          `the member ${name} of etcd is not healthy`,
-          'slipway verify says what it lacks, and slipway repair mends what was stopped or changed',
+          `etcd member ${name} is not healthy`,
+          'slipway verify shows the cause, and slipway repair fixes what was stopped or changed',
         ),
       );
   },

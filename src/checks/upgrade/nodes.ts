@@ -17,7 +17,7 @@ export const nodes: UpgradeCheck = {
           ...finding(
             'error',
             `the node is not ready${node.why === '' ? '' : `: ${node.why}`}`,
-            'slipway verify says why, and slipway repair mends at its version what was stopped or changed',
+            'slipway verify shows the cause, and slipway repair fixes what was stopped or changed, at the current version',
           ),
           hosts: [name],
         },

@@ -21,13 +21,13 @@ export const pinnedPods: UpgradeCheck = {
       .filter(({ node, allowed }) => allowed > 0 && drained.includes(node))
       .map((pod) => ({ ...pod, places: placesFor(pod.placement, nodes) }));
     return [...groupBy(pods, ({ budget }) => budget)].flatMap(([budget, held]) => {
-      const what = `the disruption budget ${budget} lets ${held[0]!.allowed} of its pods be away, and more than that can run on no other node than`;
+      const what = `the PodDisruptionBudget ${budget} allows ${held[0]!.allowed} of its pods to be unavailable, and more than that can run only on`;
       const alone = [...new Set(held.map(({ node }) => node))].flatMap((node) => stuckAmong([node], held));
       if (alone.length > 0)
         return finding(
           'error',
           `${what} ${several(alone)}`,
-          `give them a second node (see their nodeSelector, affinity and tolerations), or let more be away, ${UNLESS_LIFTED}`,
+          `give them a second node (see their nodeSelector, affinity and tolerations), or allow more to be unavailable, ${UNLESS_LIFTED}`,
         );
       const together = batches.flatMap((batch) => stuckAmong(batch, held));
       if (together.length === 0) return [];

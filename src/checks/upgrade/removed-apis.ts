@@ -32,11 +32,11 @@ export const removedApis: UpgradeCheck = {
     const gone = used.filter(({ release }) => semver.lte(semver.coerce(release) ?? '999.0.0', to));
     return [...groupBy(gone, ({ api }) => api)].map(([api, uses]) => {
       const clients = [...new Set(uses.flatMap(({ client }) => client ?? []))];
-      const by = clients.length > 0 ? `: it was asked for by ${several(clients, 'clients')}` : '';
+      const by = clients.length > 0 ? `: it was requested by ${several(clients, 'clients')}` : '';
       return finding(
         'warning',
-        `${api} is in use, and Kubernetes ${uses[0]!.release} has it no more${by}`,
-        'its clients fail after the upgrade: bring them up to date before',
+        `${api} is in use, and Kubernetes ${uses[0]!.release} no longer serves it${by}`,
+        'its clients fail after the upgrade: update them first',
       );
     });
   },

@@ -23,7 +23,7 @@ export const webhooks: UpgradeCheck = {
         finding(
           aboutPods && drained.length > 0 ? 'error' : 'warning',
           `the webhook ${name!} must answer (failurePolicy: Fail), and its Service ${service} has no endpoint that is ready`,
-          'bring back what serves it, or delete its configuration',
+          'restore its backend, or delete its configuration',
         ),
       ];
     }),
