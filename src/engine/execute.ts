@@ -253,7 +253,7 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
       if (owed().length === 0 || (toldToStop && options.stop.aborted)) return;
       if (!toldToStop && (await isTakenOver(host))) throw lapsed(host);
       const message = toldToStop
-        ? `${host} was told by somebody else to stop (${RUN}/stop)`
+        ? `${host} received an external request to stop (${RUN}/stop)`
         : `the script ended early (exit code ${result.code})`;
       for (const step of owed()) fail(step, message, { evidence: (output.join('\n') + result.stderr).trim() });
     } catch (error) {
@@ -352,7 +352,7 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
     const found = left.map((step) => ({ step, waitsFor: waits.get(step.id)!.filter((id) => !is(id, 'done')) }));
     for (const { step, waitsFor: ids } of found) {
       set(step, 'failed');
-      options.emit({ code: 'step.failed', step: nameOf(step), message: `was never begun: it waits for ${ids.join(', ')}`, evidence: '' });
+      options.emit({ code: 'step.failed', step: nameOf(step), message: `was never started: it waits for ${ids.join(', ')}`, evidence: '' });
     }
     return found;
   };

@@ -54,16 +54,16 @@ export function lockedAmong(states: Readonly<Record<string, HostState>>): Slipwa
 }
 
 const locked = (host: string, holder: string): SlipwayError =>
-  new SlipwayError(`somebody else is at work on ${host}: ${holder}`, {
+  new SlipwayError(`another run holds the lock on ${host}: ${holder}`, {
     code: 'LOCKED',
     category: 'locked',
     where: { host },
-    hint: 'wait until that run has finished; a run whose program is gone gives its lock up after a minute',
+    hint: 'wait until that run has finished; the lock of a terminated run expires after a minute',
   });
 
 /** Another run gets a lock only after it has lapsed, and may have come and gone since: whether there was one cannot be told. */
 export const lapsed = (host: string): SlipwayError =>
-  new SlipwayError(`the lock on ${host} has lapsed: this run was not heard of there for a minute`, {
+  new SlipwayError(`the lock on ${host} has lapsed: the host received no heartbeat from this run for a minute`, {
     code: 'LOCK_LOST',
     category: 'failed',
     where: { host },
@@ -71,11 +71,11 @@ export const lapsed = (host: string): SlipwayError =>
   });
 
 const ended = (host: string, code: number): SlipwayError =>
-  new SlipwayError(`the lock on ${host} is gone: what held it was ended there (exit code ${code})`, {
+  new SlipwayError(`the lock on ${host} is gone: the process that held it was terminated (exit code ${code})`, {
     code: 'LOCK_LOST',
     category: 'failed',
     where: { host },
-    hint: 'the host may be shutting down, or out of memory: see whether it is well, and run the same command again',
+    hint: 'the host may be shutting down, or out of memory: check that it is healthy, and run the same command again',
   });
 
 /**
@@ -124,8 +124,8 @@ function lockFailed(host: string, answer: string): SlipwayError {
   if (answer === 'lapsed') return lapsed(host);
   const [why, hint] =
     answer === 'busy'
-      ? ['a command of an earlier run does not end', `let it finish, or end it: fuser -v ${RUN}/steps on the host names its processes`]
-      : [answer.replace(/^\w+ /, '').trim(), `look at ${RUN} on the host: it must be writable by root, and flock must be installed`];
+      ? ['a command from an earlier run is still running', `let it finish, or stop it: fuser -v ${RUN}/steps on the host names its processes`]
+      : [answer.replace(/^\w+ /, '').trim(), `check ${RUN} on the host: it must be writable by root, and flock must be installed`];
   return new SlipwayError(`the lock on ${host} could not be taken: ${why}`, {
     code: 'LOCK_FAILED',
     category: 'failed',

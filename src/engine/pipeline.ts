@@ -70,7 +70,7 @@ export async function runPipeline<C, By>(pipeline: Pipeline<C, By>): Promise<Fin
         pipeline.accept?.(now.plan);
         emit({
           code: 'warning',
-          message: 'the hosts changed between the plan and the lock: an earlier run had not come to its end. What follows is the plan now',
+          message: 'the hosts changed between the plan and the lock: an earlier run had not finished. The updated plan follows',
         });
         if (now.plan.steps.length > 0 && !(await pipeline.confirm(now.plan, now.gathered))) return { kind: 'declined' };
       }
@@ -103,7 +103,7 @@ export async function runPipeline<C, By>(pipeline: Pipeline<C, By>): Promise<Fin
     throw new SlipwayError(`interrupted after ${outcome.done} of ${plan.steps.length} steps`, {
       code: 'INTERRUPTED',
       category: 'aborted',
-      hint: 'run the same command again: it goes on from here',
+      hint: 'run the same command again: it resumes from here',
     });
   }
   return ended(pipeline, gathered, plan);
@@ -144,7 +144,7 @@ async function takeLocks(
 ): Promise<Map<string, HostLock>> {
   const results = await Promise.allSettled(
     hosts.map(async (host) => {
-      const message = 'an earlier run has left a package manager or a restart at work: waiting for its end, ten minutes at most';
+      const message = 'a package manager or a restart from an earlier run is still running: waiting up to ten minutes';
       const held = await takeLock(await runner(host), lock, { stop, onWait: () => emit({ code: 'warning', host, message }) });
       emit({ code: 'lock.taken', host });
       return [host, held] as const;
@@ -182,11 +182,11 @@ function refuseWithoutOthers(host: string, reliedOn: readonly string[], locks: R
   const gone = reliedOn.includes(host) ? reliedOn.find((other) => locks.get(other)?.lost() !== undefined) : undefined;
   if (gone === undefined) return;
   const cause = locks.get(gone)!.lost();
-  throw new SlipwayError(`${host} is not restarted while ${gone} may be away: ${messageOf(cause)}`, {
+  throw new SlipwayError(`${host} is not restarted while ${gone} may be down: ${messageOf(cause)}`, {
     code: 'LOCK_LOST',
     category: 'failed',
     where: { host },
-    hint: `see whether ${gone} is well, and run the same command again: it looks at the hosts first`,
+    hint: `check that ${gone} is healthy, and run the same command again: it inspects the hosts first`,
     cause,
   });
 }

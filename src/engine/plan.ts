@@ -45,7 +45,7 @@ export function makePlan<C>({ phases, skip = [], only }: Work<C>, context: C, st
   for (const { phase, desired } of open) {
     const cause = desired.triggeredBy?.find((id) => due.has(id));
     if (cause === undefined || due.has(desired.id) || wants?.(desired) === false) continue;
-    due.set(desired.id, { desired, phase, reason: `if need be, after this: ${due.get(cause)!.desired.summary}` });
+    due.set(desired.id, { desired, phase, reason: `if needed, after: ${due.get(cause)!.desired.summary}` });
   }
   const accompanied = ({ onlyIfAny }: Desired): boolean => onlyIfAny === undefined || onlyIfAny.some((id) => due.has(id));
   const planned = new Map<StepId, Due>();

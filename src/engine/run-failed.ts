@@ -30,14 +30,14 @@ export function runFailed(outcome: Outcome, explain: Explain = (evidence) => ({ 
   );
   if (outcome.unfinished.length > 0) errors.push(stepsUnfinished(outcome.unfinished));
   const failed = outcome.failures.length + outcome.unfinished.length;
-  const undone = outcome.undone > 0 ? `${count(outcome.undone, 'was', 'were')} put back, ` : '';
+  const undone = outcome.undone > 0 ? `${count(outcome.undone, 'was', 'were')} rolled back, ` : '';
   const done = `${count(outcome.done, 'step is', 'steps are')} done, ${undone}${count(outcome.skipped, 'was', 'were')} not started`;
   return new SlipwayErrors(
     `${failed === 1 ? 'a step' : `${failed} steps`} failed; ${done}`,
     {
       code: 'RUN_FAILED',
       category: 'failed',
-      hint: 'mend the cause and run the same command again: what is done is not done twice',
+      hint: 'fix the cause and run the same command again: completed steps are not repeated',
     },
     errors,
   );
@@ -54,26 +54,26 @@ function connectionLostIn(error: SlipwayError, failures: readonly Failure[]): Sl
 function stepsUnfinished(unfinished: readonly Unfinished[]): SlipwayError {
   return new SlipwayError(
     unfinished.length === 1
-      ? `a step was never begun, though nothing failed: ${unfinished[0]!.step.id}`
-      : `${unfinished.length} steps were never begun, though nothing failed`,
+      ? `a step was never started, though nothing failed: ${unfinished[0]!.step.id}`
+      : `${unfinished.length} steps were never started, though nothing failed`,
     {
       code: 'STEPS_UNFINISHED',
       category: 'failed',
       evidence: unfinished.map(({ step, waitsFor }) => `${step.id} waits for ${waitsFor.join(', ')}`).join('\n'),
-      hint: 'This is a mistake in Slipway itself: please report it with the log file. Run the same command again: it goes on from here.',
+      hint: 'This is a bug in Slipway: please report it with the log file. Run the same command again: it resumes from here.',
     },
   );
 }
 
 const PUT_BACK = {
-  untouched: 'what was written is taken back, and nothing was restarted',
-  serving: 'what ran before was put back, and serves again',
-  broken: 'what ran before was put back, and does not serve either',
+  untouched: 'the written files were rolled back, and nothing was restarted',
+  serving: 'the change was rolled back, and the component is healthy again',
+  broken: 'the change was rolled back, but the component is still unhealthy',
   unstartable:
-    'the files are as before, and systemd starts nothing from them, as when that of a unit had been deleted: what is new may still run. Apply the former settings',
-  irreversible: 'the new version stays, because the one before could not read its data',
+    'the files were rolled back, but systemd cannot start from them (a unit file may have been deleted): the new process may still be running. Apply the previous settings',
+  irreversible: 'the new version stays, because the previous one could not read its data',
   indispensable:
-    'nothing was put back, because etcd has no quorum without this member, which is healthy: bring the other members back first',
+    'nothing was rolled back, because etcd has no quorum without this member, which is healthy: bring the other members back first',
 };
 
 function errorOf({ step, message: said, evidence, putBack, cause }: Failure, explain: Explain): SlipwayError {
@@ -88,7 +88,7 @@ function errorOf({ step, message: said, evidence, putBack, cause }: Failure, exp
       category: 'failed',
       where,
       evidence: explained.evidence,
-      hint: `make room on ${step.host} (df -h and df -i there show what is full), then run the same command again`,
+      hint: `free disk space on ${step.host} (df -h and df -i there show what is full), then run the same command again`,
       cause,
     });
   }

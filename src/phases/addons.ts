@@ -28,7 +28,7 @@ import { addonStep, apiStep, identityStep, kubeletUpStep, revivedStep, servesSte
 export const addons: Phase<Context> = {
   id: 'addons',
   title: 'Cluster services',
-  summary: 'Applies what the components have in the cluster itself: their permissions, CoreDNS, metrics-server.',
+  summary: 'Applies the components’ in-cluster objects: RBAC, CoreDNS, metrics-server.',
   plan(context) {
     const observer = observerOf(context);
     if (!observer) return [];
@@ -92,7 +92,7 @@ function application(context: Context, { host, component, declaration }: OnHost)
       return {
         id: addonStep(host, name),
         host: host.name,
-        summary: edits.length === 0 ? summary : `${summary} again, over what somebody changed: ${editText(edits)}`,
+        summary: edits.length === 0 ? summary : `${summary} again, overwriting external changes: ${editText(edits)}`,
         action: misread ? withNewPods(action, text) : action,
         ...(edits.length === 0 ? {} : { found: changedBy(edits) }),
         ...(unchanged ? { drift: true } : {}),

@@ -22,7 +22,7 @@ import { admissionStep, unitStep } from './steps/step-ids.ts';
 export const admission: Phase<Context> = {
   id: 'admission',
   title: 'Admission',
-  summary: 'Tells the firewalls of hosts whom they let in, before somebody new knocks.',
+  summary: 'Updates the firewall allow-lists of the hosts before a new host connects.',
   plan: (context) => [...firstAdmissions(context), ...admissions(context, plannedHosts(context))],
 };
 
@@ -79,7 +79,7 @@ function letIn(host: Host, inputs: readonly Desired[]): Desired {
   return {
     id: admissionStep(host),
     host: host.name,
-    summary: 'let the firewall know whom it lets in',
+    summary: 'update the firewall’s allowed sources',
     action: { kind: 'script', script: sh`sh ${LET_IN}` },
     needs: inputs.map(({ id }) => id),
   };

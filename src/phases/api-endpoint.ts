@@ -34,7 +34,7 @@ export const apiEndpoint: Phase<Context> = {
   id: 'api-endpoint',
   title: 'API endpoint on every node',
   summary:
-    'Starts the load balancer through which a node reaches all API servers; or waits for the one that the cluster file names instead.',
+    'Starts the load balancer through which a node reaches all API servers; or waits for the external one named in the cluster file.',
   plan: (context) =>
     context.cluster.api.endpoint === 'node-local'
       ? install(context, component).flatMap(withReload(context))
@@ -98,7 +98,7 @@ const withdrawals = (context: Context): Desired[] =>
     .map((host) => ({
       id: stepId(host.name, component.name, 'withdraw'),
       host: host.name,
-      summary: 'take its own load balancer away',
+      summary: 'remove the local load balancer',
       action: { kind: 'script', script: WITHDRAW_ENDPOINT },
       undoes: recordedOf(context, host, component),
       lane: 'reloads',
@@ -181,7 +181,7 @@ function withReload(context: Context): (installation: Installation) => Desired[]
     const reload: Desired = {
       id: reloadStep(host),
       host: host.name,
-      summary: 'let the API endpoint read its files again',
+      summary: 'reload the API endpoint',
       action: {
         kind: 'script',
         script: `${runs ? '' : STARTED}{ ${ENDPOINT_HAS_READ}; } || {\n${RELOAD}\n}`,

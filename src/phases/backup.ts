@@ -13,14 +13,14 @@ import { fileStep } from './steps/step-ids.ts';
 export const backup: Phase<Context> = {
   id: 'backup',
   title: 'Scheduled backups',
-  summary: 'Starts the timer of the backups that hosts of etcd make by themselves, or takes it away.',
+  summary: 'Starts or removes the timer for scheduled backups on etcd hosts.',
   plan: (context) =>
     plannedHosts(context).flatMap((host): Desired[] => {
       const [installation] = installOn(context, host, component);
       if (installation === undefined) return stateOf(context, host).files[TIMER_FILE] === undefined ? [] : [withdrawal(context, host)];
       const after = versionServes(context);
       const inputs = installation.inputs.filter((step) => !isLost(context, step)).map((step) => waiting(step, { after }));
-      const timer = timerStep(context, { host, component, inputs, timer: TIMER, summary: 'start the timer of its backups' });
+      const timer = timerStep(context, { host, component, inputs, timer: TIMER, summary: 'start the backup timer' });
       return [...inputs, ...leftovers(context, host, installation.inputs), timer, ...catchUp(context, host, [...inputs, timer])];
     }),
 };
@@ -58,7 +58,7 @@ function leftovers(context: Context, host: Host, inputs: readonly Desired[]): De
     {
       id: stepId(host.name, component.name, 'leftovers'),
       host: host.name,
-      summary: 'delete what belongs to places that get no backups any more',
+      summary: 'delete the files for backup destinations that are no longer used',
       action: { kind: 'script', script: sh`rm -f ${found}` },
       undoes: found.map((path) => fileStep(host, component, path)),
     },
@@ -69,7 +69,7 @@ function leftovers(context: Context, host: Host, inputs: readonly Desired[]): De
 const withdrawal = (context: Context, host: Host): Desired => ({
   id: stepId(host.name, component.name, 'withdraw'),
   host: host.name,
-  summary: 'take its scheduled backups away; those that it has made stay',
+  summary: 'remove the backup schedule; existing backups are kept',
   action: {
     kind: 'script',
     script: sh`systemctl stop ${BACKUP_TIMER}\nrm -rf ${component.ownedPaths} ${RESULTS}\nsystemctl daemon-reload\nsystemctl reset-failed ${BACKUP_SERVICE} 2>/dev/null || :`,

@@ -12,8 +12,8 @@ const done = { probe: CERTIFICATES_PROBE.name, lines: ['timer active'] };
 
 export const certificateWarnings: Phase<Context> = {
   id: 'certificate-warnings',
-  title: 'Warnings of certificates',
-  summary: 'Starts the timer that warns long before certificates of a control plane or a member of etcd end.',
+  title: 'Certificate expiry warnings',
+  summary: 'Starts the timer that warns long before control plane or etcd certificates expire.',
   plan: (context) =>
     plannedHosts(context).flatMap((host): Desired[] => {
       const [installation] = installOn(context, host, component);
@@ -22,7 +22,7 @@ export const certificateWarnings: Phase<Context> = {
       const timer: Desired = {
         id: stepId(host.name, component.name, 'timer'),
         host: host.name,
-        summary: 'start the timer that warns of certificates',
+        summary: 'start the certificate expiry warning timer',
         action: { kind: 'script', script: START_LOOKING, done },
         needs: inputs.map(({ id }) => id),
         triggeredBy: inputs.flatMap(({ id, action }) => (action.kind === 'file' && action.path.endsWith('.timer') ? [id] : [])),
@@ -39,7 +39,7 @@ export const certificateWarnings: Phase<Context> = {
 const lookingAgain = (context: Context, host: Host): Desired => ({
   id: stepId(host.name, component.name, 'look'),
   host: host.name,
-  summary: 'see whether there is still something to warn of',
+  summary: 'recheck certificate expiry',
   action: { kind: 'script', script: LOOK, done },
   drift: true,
   triggeredBy: [issueStep(host)],

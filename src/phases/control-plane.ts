@@ -14,7 +14,7 @@ import { promotedStep } from './steps/step-ids.ts';
 export const controlPlane: Phase<Context> = {
   id: 'control-plane',
   title: 'Control plane',
-  summary: 'Starts the API server, the controller manager and the scheduler; where they serve already, host by host.',
+  summary: 'Starts the API server, the controller manager and the scheduler; running ones are updated one host at a time.',
   plan: (context) =>
     install(context, kubeApiserver, kubeControllerManager, kubeScheduler).map(oncePromoted(context)).flatMap(rolledOut(context)),
 };

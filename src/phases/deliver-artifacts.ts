@@ -73,7 +73,7 @@ function sharing(context: Context): Desired[] {
     {
       id: shareStep,
       host: OPERATOR,
-      summary: `send archives once where the link from here is slow, and have the ${lacking.length} hosts give them to each other`,
+      summary: `upload archives once if the link is slow, and relay them between the ${lacking.length} hosts`,
       action: { kind: 'local', task: 'share', parameters: {} },
       after: [sharedStep],
     },

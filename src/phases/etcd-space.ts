@@ -8,8 +8,8 @@ import { fileStep, spaceStep } from './steps/step-ids.ts';
 /** Before all else: an API that cannot write can be told nothing. */
 export const etcdSpace: Phase<Context> = {
   id: 'etcd-space',
-  title: 'Room in etcd',
-  summary: 'Makes room in an etcd that has used up its quota, one member after the other, and has it take writes again.',
+  title: 'Free space in etcd',
+  summary: 'Frees space in an etcd that has exceeded its quota, one member at a time, and re-enables writes.',
   plan(context) {
     const host = plannedHosts(context).find((one) => isEtcdMember(one) && lacksSpace(context, one) && !isLearner(context, one));
     if (host === undefined) return [];
@@ -17,7 +17,7 @@ export const etcdSpace: Phase<Context> = {
       {
         id: spaceStep(host),
         host: host.name,
-        summary: 'make room in etcd, which takes no more writes, and let them in again',
+        summary: 'free space in etcd and re-enable writes',
         drift: true,
         action: { kind: 'script', script: `${DEFRAG_SCRIPT} space`, timeoutSeconds: 3600 },
         after: [fileStep(host, etcd, DEFRAG_SCRIPT)],

@@ -37,7 +37,7 @@ export const etcd: Phase<Context> = {
   id: 'etcd',
   title: 'etcd',
   summary:
-    'Starts all etcd members of a new cluster together, and restarts members that serve one after the other; adds later ones one at a time, as learners that are promoted when they have caught up.',
+    'Starts all etcd members of a new cluster together, and restarts running members one at a time; adds later ones one at a time, as learners that are promoted when they have caught up.',
   plan(context) {
     const installations = install(context, component).map(isUnfounded(context) ? asFounder(context) : (same) => same);
     refuseSplitEtcd(context);
@@ -87,7 +87,7 @@ const addressStep = (host: Host): StepId => stepId(host.name, 'etcd', 'address')
 const tellAddress = (host: Host): Desired => ({
   id: addressStep(host),
   host: host.name,
-  summary: `tell etcd the address of ${host.name}`,
+  summary: `update the address of ${host.name} in etcd`,
   action: {
     kind: 'script',
     script: `s_tell() {
@@ -165,7 +165,7 @@ const forgetStep = (host: Host): StepId => stepId(host.name, 'etcd', 'forget');
 const forgetMembership = (host: Host): Desired => ({
   id: forgetStep(host),
   host: host.name,
-  summary: 'delete what it has of etcd: the members have removed it',
+  summary: 'delete its etcd data: the member was removed from etcd',
   action: {
     kind: 'script',
     script: `systemctl stop etcd.service
@@ -214,12 +214,12 @@ function refuseLostFiles(context: Context, known: KnownMembers | undefined): voi
 function refuseLostData(context: Context, known: KnownMembers | undefined): void {
   const lost = plannedHosts(context).find((host) => isEtcdMember(host) && hasLostData(context, host) && !isOut(known, host));
   if (lost === undefined) return;
-  throw new SlipwayError(`${DATA} on ${lost.name} had data of etcd, and has none`, {
+  throw new SlipwayError(`${DATA} on ${lost.name} has lost its etcd data`, {
     code: 'ETCD_DATA_GONE',
     category: 'refused',
     where: { host: lost.name },
     hint:
-      `if its disk is not mounted, mount it: etcd starts then by itself, or with slipway repair. If the data are gone for good: slipway remove ${lost.name} --dead, write it to ` +
+      `if its disk is not mounted, mount it: etcd then starts automatically, or with slipway repair. If the data is permanently lost: slipway remove ${lost.name} --dead, add it to ` +
       `the cluster file again, then slipway join ${lost.name}; where no other member is left, slipway restore --snapshot, or restore a backup`,
   });
 }
@@ -239,7 +239,7 @@ function refuseUnknown(context: Context): void {
       where: { host: newcomers[0]!.name },
       hint:
         `slipway status and slipway verify show what is wrong with it; bring its members up first: slipway repair --limit ${founded.map(({ name }) => name).join(',')}; ` +
-        'and take out what is gone: slipway remove HOST --dead',
+        'and remove lost hosts: slipway remove HOST --dead',
     },
   );
 }
@@ -255,12 +255,12 @@ function refuseFoundingAgain(context: Context): void {
   const survivor = served ?? (nodesThatHadApi(context).length > 0 ? unread[0] : undefined);
   if (survivor === undefined || kept.length + unread.length >= quorumOf(members.length)) return;
   throw new SlipwayError(
-    `etcd has served, and ${list(newcomers.map(({ name }) => name))} lost what they had of it: too few members are left`,
+    `etcd data was lost on ${list(newcomers.map(({ name }) => name))}: too few members are left`,
     {
       code: 'ETCD_SILENT',
       category: 'refused',
       where: { host: newcomers[0]!.name },
-      hint: `go on from what is left: slipway restore --from-member ${survivor.name}; or restore a backup`,
+      hint: `recover from a surviving member: slipway restore --from-member ${survivor.name}; or restore a backup`,
     },
   );
 }
@@ -271,11 +271,11 @@ function refuseFoundingUnderNodes(context: Context): void {
   const nodes = nodesThatHadApi(context);
   if (newcomer === undefined || nodes.length === 0 || !isUnfounded(context)) return;
   const members = list(etcdMembers(context.cluster).map(({ name }) => name));
-  throw new SlipwayError(`no data of etcd are left on ${members}: an empty cluster would end all pods on ${several(nodes)}`, {
+  throw new SlipwayError(`no etcd data is left on ${members}: an empty cluster would terminate all pods on ${several(nodes)}`, {
     code: 'ETCD_DATA_GONE',
     category: 'refused',
     where: { host: newcomer.name },
-    hint: 'slipway restore FILE brings the cluster back from a backup, and pods go on running. To begin with an empty one: slipway reset, then slipway apply',
+    hint: 'slipway restore FILE restores the cluster from a backup, and pods keep running. To start with an empty one: slipway reset, then slipway apply',
   });
 }
 

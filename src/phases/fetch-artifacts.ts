@@ -18,7 +18,7 @@ export interface FetchParameters {
 export const fetchArtifacts: Phase<Context> = {
   id: 'fetch-artifacts',
   title: 'Fetch binaries and images',
-  summary: 'Brings what a host lacks into the operator’s cache, checked against cluster.lock.',
+  summary: 'Downloads the artifacts that hosts need into the operator’s cache, checked against cluster.lock.',
   plan(context) {
     const artefacts = artefactsToFetch(context);
     if (artefacts.length === 0) return [];
@@ -28,7 +28,7 @@ export const fetchArtifacts: Phase<Context> = {
       {
         id: fetchStep,
         host: OPERATOR,
-        summary: `fetch ${count(artefacts.length, 'artefact')} for Kubernetes ${context.versions.kubernetes}`,
+        summary: `fetch ${count(artefacts.length, 'artifact')} for Kubernetes ${context.versions.kubernetes}`,
         action: { kind: 'local', task: 'fetch', parameters },
       },
     ];

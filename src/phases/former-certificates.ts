@@ -15,7 +15,7 @@ export function warnOfFormerCertificates(context: Context, { emit }: { emit: Emi
   emit({
     code: 'warning',
     message: `not restarted for new certificates, because other changes are pending: ${several(left, 'daemons')}`,
-    hint: 'run slipway apply before the former ones end',
+    hint: 'run slipway apply before the old certificates expire',
   });
 }
 

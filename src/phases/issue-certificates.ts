@@ -46,7 +46,7 @@ export interface SharedParameters {
 export const issueCertificates: Phase<Context> = {
   id: 'issue-certificates',
   title: 'Issue certificates',
-  summary: 'Makes the cluster’s authorities and keys once, and issues every certificate that is missing, changed or near its end.',
+  summary: 'Creates the cluster’s CAs and keys once, and issues every certificate that is missing, changed or about to expire.',
   plan(context) {
     const { inventory } = context;
     const authorities = all.filter((name) => !inventory.authorities[name]);

@@ -12,7 +12,7 @@ import { onceImported } from './runtime.ts';
 export const kubelet: Phase<Context> = {
   id: 'kubelet',
   title: 'Kubelet',
-  summary: 'Starts the kubelet, which registers the node; batch by batch where it serves already.',
+  summary: 'Starts the kubelet, which registers the node; running kubelets are updated in batches.',
   plan(context) {
     // DaemonSets have their pods on a new node as soon as it is registered.
     const installations = install(context, component)

@@ -23,7 +23,7 @@ import { apiStep, flannelStoreStep, kubeletUpStep, unitStep } from './steps/step
 export const network: Phase<Context> = {
   id: 'network',
   title: 'Pod network and Services',
-  summary: 'Starts flanneld and kube-proxy on every node; batch by batch where they serve already.',
+  summary: 'Starts flanneld and kube-proxy on every node; running ones are updated in batches.',
   plan(context) {
     const installations = install(context, flanneld, kubeProxy)
       .map(onceStoreIsMade(context))
@@ -90,7 +90,7 @@ const kubeletIsUp = (context: Context, host: Host): Desired => ({
 const flanneldHasBegun = (context: Context, host: Host): Desired => ({
   id: stepId(host.name, flanneld.name, 'begun'),
   host: host.name,
-  summary: 'wait until flanneld has begun',
+  summary: 'wait until flanneld has started',
   action: {
     kind: 'wait',
     condition: runsProgram() + scriptOf('phases/has-begun', { UNIT: FLANNELD }),
@@ -107,7 +107,7 @@ const isFirstProxy = ({ states }: Context, step: Desired): boolean =>
 const noteSysctls = (start: Desired): Desired => ({
   id: stepId(start.host, kubeProxy.name, 'sysctls'),
   host: start.host,
-  summary: 'note the kernel parameters that kube-proxy is going to set',
+  summary: 'record the kernel parameters that kube-proxy is going to set',
   action: {
     kind: 'script',
     script: scriptOf('phases/note-sysctls', { KEYS: kubeProxy.leaves!.sysctls!.map((key) => `${key}=${sysctlPath(key)}`) }),

@@ -62,7 +62,7 @@ function settingSteps(context: Context, observer: Host, { hosts: all, left }: Al
   const stepFor = (hosts: readonly Host[], slug: string): Desired => ({
     id: stepId(observer.name, 'nodes', slug),
     host: observer.name,
-    summary: `set labels and taints of ${several(hosts.map(({ name }) => name))}${left.length > 0 ? `, and take off ${list(left)}` : ''}`,
+    summary: `set labels and taints of ${several(hosts.map(({ name }) => name))}${left.length > 0 ? `, and remove ${list(left)}` : ''}`,
     action: applySettings(context, { hosts, left }),
     wanted: wishFor(hosts),
     // A node whose units do not come up is left out, and the others have theirs.
@@ -119,7 +119,7 @@ ${RESTART_OWN}
 const servicesAnew = (context: Context, observer: Host, registers: readonly Desired[]): Desired => ({
   id: stepId(observer.name, 'addons', 'anew'),
   host: observer.name,
-  summary: 'start cluster services anew, which have waited for the API',
+  summary: 'restart cluster services that were waiting for the API',
   action: { kind: 'script', script: restartAfterRestore(context) },
   needs: registers.map(({ id }) => id),
 });

@@ -67,7 +67,7 @@ function recordFixedFields(context: Context): Desired[] {
     .map(({ name }) => ({
       id: stepId(name, 'prepare-host', 'made-with'),
       host: name,
-      summary: `record what is fixed for the life of the cluster in ${MADE_WITH}`,
+      summary: `record the cluster’s immutable settings in ${MADE_WITH}`,
       action: { kind: 'file', path: MADE_WITH, mode: '0644', owner: 'root:root', content: { text } },
     }));
 }

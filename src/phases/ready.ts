@@ -16,7 +16,7 @@ const RESTARTS = 100;
 export const ready: Phase<Context> = {
   id: 'ready',
   title: 'Wait until all units are up',
-  summary: 'Waits on every host until what was started there says that it is ready; shows the unit’s own words when it does not.',
+  summary: 'Waits on every host until the started units are ready; shows the log of a unit that is not.',
   plan: (context) =>
     plannedHosts(context).flatMap((host): Desired[] => {
       const isWaitedFor = ({ component }: Declared): boolean => !nodesFirst(context) || component.rollout !== 'one-by-one';

@@ -26,7 +26,7 @@ export const reconnect: Phase<Context> = {
   id: 'reconnect',
   title: 'Reconnect nodes and pods',
   summary:
-    'Restarts containerd and flanneld where something is gone that they make at their start, and gives running pods their network back.',
+    'Restarts containerd and flanneld where something that they create at startup is missing, and reconnects running pods.',
   plan(context) {
     const observer = observerOf(context);
     const steps = plannedHosts(context)
@@ -104,7 +104,7 @@ function restart(context: Context, host: Host, { component, lost, after = [] }: 
 const reconnectPods = (host: Host): Desired => ({
   id: stepId(host.name, 'reconnect', 'pods'),
   host: host.name,
-  summary: `give running pods their places on ${BRIDGE} and their addresses back`,
+  summary: `reattach running pods to ${BRIDGE} and restore their addresses`,
   action: { kind: 'script', script: LOOSE_PODS + scriptOf('phases/reconnect-pods', { BRIDGE, LEASES, SUBNET_FILE }) },
   after: [readyStep(host), registerStep(host), runsAgainStep(host, flanneld)],
 });

@@ -12,7 +12,7 @@ import { readmitStep } from './steps/step-ids.ts';
 export const removedHosts: Phase<Context> = {
   id: 'removed-hosts',
   title: 'Removed hosts',
-  summary: 'Lets hosts be nodes again that were removed as dead.',
+  summary: 'Allows hosts that were removed as dead to rejoin.',
   plan(context) {
     const observer = observerOf(context);
     const hosts = returningHosts(context);
@@ -22,7 +22,7 @@ export const removedHosts: Phase<Context> = {
         id: readmitStep(observer),
         host: observer.name,
         lane: 'api',
-        summary: `let ${hosts.map(({ name }) => name).join(', ')} be a node again after the removal`,
+        summary: `allow ${hosts.map(({ name }) => name).join(', ')} to rejoin after removal`,
         action: { kind: 'script', script: untilDone(record(hosts, null), 60) },
         // Restored data may date from before the host joined again.
         drift: context.restoring === true,

@@ -61,7 +61,7 @@ interface Work {
 export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
   id: 'restore-backup',
   title: 'Restore etcd',
-  summary: 'Gives every member of etcd the data of one backup; the data as they were stay on the hosts.',
+  summary: 'Restores every etcd member from one backup; the previous data stays on the hosts.',
   plan(context) {
     const { cluster } = context;
     const members = etcdMembers(cluster);
@@ -99,7 +99,7 @@ export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
             needs: inputs.map(({ id }) => id),
           },
           script(host, 'data', {
-            summary: 'make its data from the snapshot, beside those that it has',
+            summary: 'restore the snapshot next to the current etcd data',
             text: `${restoredData(context, host)}
 s_prepare ${sh`${revisionAt(snapshot.at)} ${SENT} --initial-cluster ${initial} --initial-cluster-token ${name}`}
 rm -f ${SENT}`,
@@ -116,7 +116,7 @@ rm -f ${SENT}`,
       ),
       ...lacking.map((host) =>
         script(host, 'etcd', {
-          summary: 'put them in the place of its data, which are kept',
+          summary: 'switch to the restored data and keep the previous data',
           text: `${restoredData(context, host)}
 systemctl stop etcd.service 2>/dev/null || :
 ${forgetCopies}
@@ -144,13 +144,13 @@ sync ${RESTORED_FROM}`,
         needs: installations.map(({ start }) => start!.id),
       })),
       script(members[0]!, 'room', {
-        summary: 'make room in etcd, should the backup be of one that was full',
+        summary: 'free space in etcd if it was full when backed up',
         text: MAKE_ROOM,
         needs: members.map((member) => step(member, 'serves')),
       }),
       ...servers.map((host) =>
         script(host, 'api', {
-          summary: 'start its API server, and anew what remembers the cluster as it was',
+          summary: 'start the API server and restart components with cached state',
           text: START_API,
           needs: [step(members[0]!, 'room')],
         }),
@@ -165,7 +165,7 @@ sync ${RESTORED_FROM}`,
       ),
       ...servers.slice(0, 1).map((host) =>
         script(host, 'services', {
-          summary: 'start cluster services anew, which have waited longer each time before they asked for the API again',
+          summary: 'restart cluster services that are backing off from the API',
           // The snapshot may be from before a rotation. In the middle of one the servers disagree, which stops no restore: its end tells them anew.
           text: `${restartAfterRestore(context)}\n(\n${tellAnew(cluster)}\n) || :`,
           needs: servers.map((server) => step(server, 'api')),
@@ -176,7 +176,7 @@ sync ${RESTORED_FROM}`,
         .filter((host) => isNode(host) && isLoaded(context, host, 'kubelet.service') && isLoaded(context, host, 'flanneld.service'))
         .map((host) =>
           script(host, 'node', {
-            summary: 'start its kubelet, flanneld and kube-proxy anew',
+            summary: 'restart the kubelet, flanneld and kube-proxy',
             // The run that follows lets in a node that the data have as removed, and tells one of servers that it does not know.
             text: `${startEndpoint(context, host)}(\n${REGISTER}) || systemctl try-restart --no-block kube-proxy.service`,
             needs: servers.map((server) => step(server, 'api')),
@@ -195,7 +195,7 @@ function keysOn(context: Context, host: Host): Desired[] {
   const forget: Desired = {
     id: stepId(host.name, 'restore', 'identity'),
     host: host.name,
-    summary: 'forget the certificate that its kubelet has renewed by itself',
+    summary: 'discard the kubelet’s automatically renewed certificate',
     action: { kind: 'script', script: FORGET_IDENTITY },
     onlyIfAny: keys.map(({ id }) => id),
   };
@@ -228,8 +228,8 @@ export const warnOfBegun =
     if (begunWith(context, snapshot) === undefined) return;
     emit({
       code: 'warning',
-      message: 'a restore from this backup was begun and did not come to its end: this goes on with it, and keeps what etcd was told since',
-      hint: 'to begin anew, end it first: slipway apply does, and slipway restore --discard, which also deletes the data of before',
+      message: 'a restore from this backup was started but did not finish: this run resumes it, and keeps what was written to etcd since',
+      hint: 'to start over, first close it with slipway apply, or with slipway restore --discard, which also deletes the previous data',
     });
   };
 
@@ -240,11 +240,11 @@ export function refuseWithoutRoom(context: Context, snapshot: SnapshotToRestore)
     const needed = 2 * snapshot.size + LOG_BYTES - begunSize(context, host);
     const free = context.facts[name]?.disks.find(({ path }) => path === DATA)?.free;
     if (free === undefined || free >= needed) continue;
-    throw new SlipwayError(`${size(free)} are free for ${DATA}, and the data of the backup need ${size(needed)}`, {
+    throw new SlipwayError(`${size(free)} are free for ${DATA}, and the backup data needs ${size(needed)}`, {
       code: 'RESTORE_NO_SPACE',
       category: 'refused',
       where: { host: name },
-      hint: `make room on ${name}; what earlier restores have kept there is deleted by slipway restore --discard`,
+      hint: `free disk space on ${name}; slipway restore --discard deletes the data kept by earlier restores`,
     });
   }
 }
@@ -253,7 +253,7 @@ export function refuseWithoutRoom(context: Context, snapshot: SnapshotToRestore)
 export const endRestore: Phase<Context> = {
   id: 'end-restore',
   title: 'End a restore',
-  summary: 'Notes that a restore is over that did not come to its end by itself.',
+  summary: 'Marks an unfinished restore as finished.',
   plan(context) {
     const planned = plannedHosts(context).filter(isEtcdMember);
     // One that joins has nothing to note: the others do.
@@ -263,7 +263,7 @@ export const endRestore: Phase<Context> = {
       .map(({ name }) => ({
         id: stepId(name, 'restore', 'end'),
         host: name,
-        summary: 'note that the restore is over',
+        summary: 'mark the restore as finished',
         action: { kind: 'script', script: END_RESTORE },
         drift: false,
       }));
@@ -273,8 +273,8 @@ export const endRestore: Phase<Context> = {
 /** Deletes what restores have put aside, and ends one that was begun. */
 export const discardKept: Phase<Context> = {
   id: 'discard-kept',
-  title: 'Delete what restores have kept',
-  summary: 'Deletes the data of etcd that restores have put aside.',
+  title: 'Delete data kept by restores',
+  summary: 'Deletes the previous etcd data that restores have kept.',
   plan: (context) =>
     etcdMembers(context.cluster).flatMap((host): Desired[] => {
       const paths = keptData(context, host).map((name) => `${DATA}/${name}`);

@@ -24,7 +24,7 @@ export interface RestoreFrom {
 export const restoreMember = (at: number): Phase<Context> => ({
   id: 'restore-member',
   title: 'Restore etcd',
-  summary: 'Makes one member that is left the only one of an etcd with its data; the data as they were stay on the host.',
+  summary: 'Rebuilds etcd as a single-member cluster from a surviving member; the previous data stays on the host.',
   plan: (context) =>
     plannedHosts(context).flatMap((host): Desired[] => {
       // An earlier run may have come so far.
@@ -32,7 +32,7 @@ export const restoreMember = (at: number): Phase<Context> => ({
       const etcd: Desired = {
         id: stepId(host.name, 'restore', 'etcd'),
         host: host.name,
-        summary: `make ${host.name} the only member of etcd, with the data that it has`,
+        summary: `make ${host.name} the only etcd member, with its current data`,
         action: { kind: 'script', script: restoreScript(context, host, at), timeoutSeconds: 3600 },
       };
       const first = restored ? etcdSpace.plan(context) : [etcd];
@@ -45,7 +45,7 @@ export const restoreMember = (at: number): Phase<Context> => ({
         .map(({ name }): Desired => ({
           id: stepId(name, 'restore', 'api'),
           host: name,
-          summary: 'start its API server, and anew what remembers the cluster as it was',
+          summary: 'start the API server and restart components with cached state',
           action: { kind: 'script', script: START_API },
           after: first.map(({ id }) => id),
         }));
@@ -101,7 +101,7 @@ export function warnOfUnstartedApi(context: Context, { emit }: { emit: Emit }): 
   if (!isControlPlane(host) || isLoaded(context, host, API_SERVER_UNIT)) return;
   emit({
     code: 'warning',
-    message: `${API_SERVER_UNIT} of ${host.name} is masked or has no file: etcd is restored, and the API stays away`,
+    message: `${API_SERVER_UNIT} of ${host.name} is masked or has no file: etcd is restored, and the API stays unavailable`,
     hint: `slipway repair --limit ${host.name} brings it back afterwards`,
   });
 }
@@ -121,36 +121,36 @@ export function refuseRestore(context: Context, { othersAreGone }: RestoreFrom):
     throw new SlipwayError(message, { code, category: 'refused', where: { host: member }, hint });
   };
   if (!isEtcdMember(host) || !hasDatabase(context, host))
-    refuse('RESTORE_NO_DATA', `${member} has no data of etcd`, 'name the host whose etcd is to be kept');
+    refuse('RESTORE_NO_DATA', `${member} has no etcd data`, 'name the host whose etcd is to be kept');
   const members = knownMembers(context)?.members;
   if (members?.every(({ name }) => name === member)) return;
   if (members)
     refuse(
       'RESTORE_NEEDLESS',
       'etcd answers: most of its members are up',
-      'slipway remove HOST --dead takes out what is gone, and slipway join brings a new one',
+      'slipway remove HOST --dead removes a lost host, and slipway join adds a new one',
     );
   const others = context.cluster.hosts.filter((other) => other !== host && isEtcdMember(other));
   const there = others.filter((other) => hasData(context, other));
   if (there.length > 0)
     refuse(
       'RESTORE_OTHERS',
-      `${list(there.map(({ name }) => name))}: also there, and with data of etcd`,
-      `start its etcd if that makes most members again; if it is to be given up, slipway reset --limit ${there[0]!.name} first`,
+      `${list(there.map(({ name }) => name))}: also reachable, with etcd data`,
+      `start its etcd if that restores quorum; to abandon it, run slipway reset --limit ${there[0]!.name} first`,
     );
   const silent = others.filter(({ name }) => context.facts[name] === undefined).map(({ name }) => name);
   if (silent.length > 0 && !othersAreGone)
     refuse(
       'RESTORE_UNREACHABLE',
-      `${several(silent)} cannot be reached from here, which is not to say that ${silent.length === 1 ? 'it is' : 'they are'} gone`,
-      `as soon as most members are up again, etcd goes on by itself and nothing is lost; if that will never be, add --others-are-gone`,
+      `${several(silent)} cannot be reached from here, which does not mean that ${silent.length === 1 ? 'it is' : 'they are'} gone`,
+      `as soon as most members are up again, etcd recovers automatically and nothing is lost; if they will never return, add --others-are-gone`,
     );
   const free = context.facts[member]?.disks.find(({ path }) => path === DATA)?.free;
   const needed = dataSize(context, host) + LOG_BYTES;
   if (free !== undefined && free < needed)
     refuse(
       'RESTORE_NO_SPACE',
-      `${size(free)} are free for ${DATA}, and the restored data need ${size(needed)} beside those that are there`,
-      `make room on ${member}; what earlier runs have kept is in ${DATA}/before-restore-*: move it to another place if you need it`,
+      `${size(free)} are free for ${DATA}, and the restored data needs ${size(needed)} in addition to the current data`,
+      `free disk space on ${member}; data kept by earlier runs is in ${DATA}/before-restore-*: move it elsewhere if you need it`,
     );
 }

@@ -21,14 +21,14 @@ import { apiStep, revivedStep, servesStep } from './steps/step-ids.ts';
 export const reviveServers: Phase<Context> = {
   id: 'revive-servers',
   title: 'Revive the control plane',
-  summary: 'Restarts what ran on control planes with certificates that have ended, once it has new ones.',
+  summary: 'Restarts control plane components whose certificates expired, once they have new ones.',
   plan: (context) => revived(context, 'servers'),
 };
 
 export const reviveNodes: Phase<Context> = {
   id: 'revive-nodes',
   title: 'Revive the nodes',
-  summary: 'The same on all nodes, when the API answers again.',
+  summary: 'Restarts node components whose certificates expired, once the API responds again.',
   plan: (context) => revived(context, 'node'),
 };
 
@@ -62,7 +62,7 @@ export function noteCutOff(context: Context, host: Host): Desired[] {
     {
       id: stepId(host.name, 'revive', 'note'),
       host: host.name,
-      summary: `note what is to be restarted: ${units.join(', ')}`,
+      summary: `record the units to restart: ${units.join(', ')}`,
       action: { kind: 'script', script: notingCutOff(units) },
       onlyIfAny: PARTS.map((part) => revivedStep(host, part)),
     },
@@ -86,7 +86,7 @@ function revived(context: Context, part: Part): Desired[] {
       {
         id: revivedStep(host, part),
         host: host.name,
-        summary: `restart what had certificates ${isStale ? 'of a former authority' : 'that have ended'}: ${units.join(', ')}`,
+        summary: `restart units with ${isStale ? 'certificates from a previous CA' : 'expired certificates'}: ${units.join(', ')}`,
         drift: true,
         action: {
           kind: 'script',

@@ -16,8 +16,8 @@ import { tellingStep } from './steps/tell-anew.ts';
 
 export const rotation: Phase<Context> = {
   id: 'rotation',
-  title: 'What is in the cluster itself',
-  summary: 'Encrypts everything in etcd with the new key before the old one is dropped, and has the API servers tell anew whom to believe.',
+  title: 'In-cluster objects',
+  summary: 'Encrypts everything in etcd with the new key before the old one is dropped, and has the API servers republish their trusted CAs.',
   plan(context) {
     const observer = observerOf(context);
     if (observer === undefined) return [];
@@ -41,7 +41,7 @@ export const rotation: Phase<Context> = {
       steps.push({
         id: stepId(observer.name, 'rotation', 'services'),
         host: observer.name,
-        summary: 'start cluster services anew, which have read tokens and authorities of before',
+        summary: 'restart cluster services that use the old tokens and CAs',
         action: { kind: 'script', script: RESTART_OWN },
         lane: 'api',
         after: [...served, ...controlPlanes(context.cluster).map((host) => revivedStep(host, 'servers'))],

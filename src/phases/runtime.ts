@@ -25,7 +25,7 @@ import { deliveryStep, fileStep, remadeStep, unitStep } from './steps/step-ids.t
 export const runtime: Phase<Context> = {
   id: 'runtime',
   title: 'Container runtime',
-  summary: 'Starts containerd, batch by batch where it serves already, and imports the images that every node keeps.',
+  summary: 'Starts containerd, in batches where it is already running, and imports the images that every node keeps.',
   plan: (context) => [
     ...install(context, containerd).flatMap(rolledOut(context)),
     ...install(context, containerd).flatMap((installation) => formerMirrors(context, installation)),
@@ -52,7 +52,7 @@ function formerMirrors(context: Context, { host, inputs }: Installation): Desire
     {
       id: stepId(host.name, containerd.name, 'former-mirrors'),
       host: host.name,
-      summary: `take away the mirrors of ${list(former.map((path) => path.split('/').at(-2)!))}`,
+      summary: `remove the mirrors of ${list(former.map((path) => path.split('/').at(-2)!))}`,
       // A directory hides certs.d/_default, even an empty one.
       action: { kind: 'script', script: sh`rm -f ${former}\nrmdir ${directories} 2>/dev/null || :` },
       undoes: recordedOf(context, host, containerd).filter((id) => [...former, ...directories].some((path) => id.endsWith(path))),
@@ -71,7 +71,7 @@ function dnsCacheOn(context: Context, host: Host): Desired[] {
     {
       id: stepId(host.name, dnsCache.name, 'withdraw'),
       host: host.name,
-      summary: 'take its DNS cache away',
+      summary: 'remove the DNS cache',
       // Preflight has seen that no pod asks it. Its address stays until the next boot: what is sent there all the same does not leave the node.
       // The directory may have static pods of the user's.
       action: { kind: 'script', script: sh`rm -f ${DNS_CACHE_FILE}\nrmdir ${dnsCache.ownedPaths} 2>/dev/null || :` },
@@ -118,7 +118,7 @@ function importImage(context: Context, host: Host, name: string): Desired {
   return {
     id: stepId(host.name, 'runtime', name),
     host: host.name,
-    summary: `import the image ${reference}, to stay`,
+    summary: `import and pin the image ${reference}`,
     action: {
       kind: 'script',
       // The socket appears a moment after the unit is started. Other versions of the image may go when nobody uses them.

@@ -14,7 +14,7 @@ import { isStopped, untilRunning } from './rollout/turn.ts';
 export const startStopped: Phase<Context> = {
   id: 'start-stopped',
   title: 'Start what was stopped',
-  summary: 'Starts units that are down and are to have other settings since, with those that they have.',
+  summary: 'Starts stopped units that have pending changes, with their current settings.',
   plan: (context) =>
     plannedHosts(context).flatMap((host) =>
       installOn(context, host, ...components).flatMap(({ component, start }): Desired[] => {
@@ -29,7 +29,7 @@ export const startStopped: Phase<Context> = {
           {
             id: again,
             host: host.name,
-            summary: `start ${name}, which is ${units[name]!.active}, with the settings that it has`,
+            summary: `start ${name}, which is ${units[name]!.active}, with its current settings`,
             drift: true,
             action: {
               kind: 'script',

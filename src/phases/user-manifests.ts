@@ -77,7 +77,7 @@ function applyStep(context: Context, compared: Comparison): Desired {
     host: observer.name,
     summary: [
       `apply ${manifests.objects.length === 1 ? 'the object' : `${manifests.objects.length} objects`} of spec.addons.manifests`,
-      ...(overwritten.length > 0 ? [`over what somebody changed: ${editText(overwritten)}`] : []),
+      ...(overwritten.length > 0 ? [`overwriting external changes: ${editText(overwritten)}`] : []),
       ...(preserved.length > 0 ? [`except fields that other controllers own: ${editText(preserved)}`] : []),
     ].join(', '),
     action: {
@@ -105,7 +105,7 @@ function pruneStep({ manifests, digest, observer, found, pruning }: Comparison):
   const described = (object: ManifestObject): string => [nameOf(object), dataIn(object, found) ?? []].flat().join(', ');
   const parts = [
     ...(deleted.length > 0 ? [`delete ${count(deleted.length, 'object')} no longer in spec.addons.manifests`] : []),
-    ...(needed.length > 0 ? [`keep and forget what left spec.addons.manifests but is still needed: ${names(needed)}`] : []),
+    ...(needed.length > 0 ? [`keep but stop tracking objects that left spec.addons.manifests and are still needed: ${names(needed)}`] : []),
     ...(unmanaged.length > 0 ? [`leave what is not of spec.addons.manifests, though it is listed there: ${names(unmanaged)}`] : []),
   ];
   return {

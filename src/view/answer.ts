@@ -6,10 +6,10 @@ import { parseJson } from '../base/json.ts';
 export function readAnswer<T>(host: string, text: string, schema: z.ZodType<T>): T {
   const answer = parseJson(text, schema);
   if (answer !== undefined) return answer;
-  throw new SlipwayError(`${host} answers what cannot be an answer: ${JSON.stringify(text.slice(0, 200))}`, {
+  throw new SlipwayError(`${host} returned an invalid response: ${JSON.stringify(text.slice(0, 200))}`, {
     code: 'ANSWER_INVALID',
     category: 'refused',
     where: { host },
-    hint: 'Nothing was done with it. See whether somebody replaced etcdctl or kubectl on that host.',
+    hint: 'The response was not used. Check whether etcdctl or kubectl was replaced on that host.',
   });
 }

@@ -26,8 +26,8 @@ export function lossesOf(observed: Pick<Observed, 'states'>, members: readonly H
       host,
       message: `etcd has lost ${list(files)} in ${DATA}/member, and cannot start again`,
       hint: areMostWhole
-        ? `the others have the data: slipway remove ${name}, write it to the cluster file again, then slipway join ${name}`
-        : `restart neither etcd nor its host: as long as it runs, slipway backup saves all of it, for slipway restore FILE. If it has ended: ${lastResort}`,
+        ? `the others have the data: slipway remove ${name}, add it to the cluster file again, then slipway join ${name}`
+        : `restart neither etcd nor its host: as long as it runs, slipway backup saves all of it, for slipway restore FILE. If it has stopped: ${lastResort}`,
     };
   });
 }

@@ -32,13 +32,13 @@ export const FIXED_FIELDS: readonly FixedField[] = [
     field: 'network.podCidr',
     wanted: ({ network }) => network.podCidr,
     told: (running) => byFlag(running, 'cluster-cidr'),
-    why: 'every node has its part of it',
+    why: 'every node has a subnet from it',
   },
   {
     field: 'network.nodeCidrMaskSize',
     wanted: ({ network }) => String(network.nodeCidrMaskSize),
     told: (running) => byFlag(running, 'node-cidr-mask-size'),
-    why: 'every node has a part of that size',
+    why: 'every node has a subnet of that size',
   },
   {
     field: 'network.serviceCidr',
@@ -50,7 +50,7 @@ export const FIXED_FIELDS: readonly FixedField[] = [
     field: 'network.clusterDomain',
     wanted: ({ network }) => network.clusterDomain,
     told: domainOf,
-    why: 'every name of a Service has it',
+    why: 'every Service DNS name contains it',
   },
   {
     field: `components.kube-apiserver.args.${ISSUER}`,
@@ -66,14 +66,14 @@ export const FIXED_FIELDS: readonly FixedField[] = [
     field: 'components.etcd.args.data-dir',
     wanted: () => DATA,
     told: (running) => byFlag(running, 'data-dir'),
-    why: 'a member without its data is none',
+    why: 'an etcd member cannot run without its data',
     ofHost: true,
   },
   {
     field: 'network.flannel.store',
     wanted: ({ network }) => network.flannel.store,
     told: (running) => byFlag(running, 'kube-subnet-mgr', 'kubernetes') ?? byFlag(running, 'etcd-prefix', 'etcd'),
-    why: 'nodes whose leases are in another place get other networks for their pods',
+    why: 'nodes whose leases move to another store get different subnets for their pods',
   },
 ];
 

@@ -167,10 +167,10 @@ export function splitOf(
     const apart = serving.filter((host) => !peerUrls.includes(peerUrl(host))).map(({ name }) => name);
     if (apart.length === 0) continue;
     return {
-      message: `there are two etcds: one answers on ${by.name}, and another on ${list(apart)}`,
+      message: `there are two etcd clusters: one responds on ${by.name}, and another on ${list(apart)}`,
       host: apart[0]!,
       hint:
-        `the first does not have ${list(apart)} among its members, as after a restore without them. Stop the one whose data are to be given up ` +
+        `the first does not have ${list(apart)} among its members, as after a restore without them. Stop the one whose data you want to discard ` +
         '(systemctl stop etcd, on each of its hosts), and run the command again',
     };
   }
@@ -190,11 +190,11 @@ export function refuseSplitEtcd(observed: Observed): void {
 function refuseStrange({ name: host }: Host, member: { id: string; name: string; url: string }): void {
   const known = /^[\da-f]{1,16}$/.test(member.id) && /^[\w.-]*$/.test(member.name) && /^https?:\/\/[\w.:[\]-]+$/.test(member.url);
   if (known && URL.canParse(member.url)) return;
-  throw new SlipwayError(`${host} lists a member of etcd that cannot be one: ${JSON.stringify(member).slice(0, 200)}`, {
+  throw new SlipwayError(`${host} lists an invalid etcd member: ${JSON.stringify(member).slice(0, 200)}`, {
     code: 'MEMBERS_REFUSED',
     category: 'refused',
     where: { host },
-    hint: 'etcdctl member list on the control plane shows all of them; a member of somebody else is taken out with etcdctl member remove.',
+    hint: 'etcdctl member list on the control plane shows all of them; remove an unmanaged member with etcdctl member remove.',
   });
 }
 

@@ -203,7 +203,7 @@ export function removedNodes({ cluster, states }: Observed): ReadonlySet<string>
 export function strayHint(names: readonly string[]): string {
   const [them, one] = names.length === 1 ? ['it', 'it'] : ['them', 'one'];
   return (
-    `write ${them} to the file again; to take ${one} out of the cluster, slipway remove ${names[0]!} after that, ` +
-    'with --dead where it is gone or was removed so before a restore: until then its kubelet is let in'
+    `add ${them} to the file again; to take ${one} out of the cluster, slipway remove ${names[0]!} after that, ` +
+    'with --dead where it is gone or was removed that way before a restore: until then its kubelet keeps its access'
   );
 }

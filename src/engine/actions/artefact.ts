@@ -9,7 +9,7 @@ export const artefact: Kind<ArtefactAction> = {
     const found = state.artefacts[`${name}/${version}`];
     if (digest === undefined) return 'digest known after fetch';
     if (found === undefined) return 'missing or changed';
-    return found === digest ? undefined : 'not the locked content';
+    return found === digest ? undefined : 'content differs from cluster.lock';
   },
   claims: (action) => [deliveredAt(action)],
   shell: () => {

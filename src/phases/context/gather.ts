@@ -207,7 +207,7 @@ export function isIndispensable(cluster: Omit<Cluster, 'hosts'>, host: Host): bo
 /** Of an indispensable host that may be gone for ever. */
 function orWrittenDown(error: unknown): unknown {
   if (!isSlipwayError(error) || error.category !== 'unreachable') return error;
-  const without = 'To do without it, write its name and privateAddress to its line of the cluster file.';
+  const without = 'To continue without it, add its name and privateAddress to its entry in the cluster file.';
   return reworded(error, { hint: error.hint === undefined ? without : `${error.hint} ${without}` });
 }
 
@@ -235,13 +235,13 @@ function observerAmong(
   const candidates = controlPlanes(cluster).filter(({ name }) => !limit.includes(name));
   const found = candidates.find(({ name }) => read.some(([host, reading]) => host === name && works(reading)));
   if (found) return found;
-  throw new SlipwayError('no control plane of the cluster answers for its Kubernetes API', {
+  throw new SlipwayError('the Kubernetes API does not respond on any control plane', {
     code: 'NO_CONTROL_PLANE',
     category: 'refused',
     ...(candidates[0] === undefined ? {} : { where: { host: candidates[0].name } }),
     hint:
       candidates.length === 0
-        ? 'slipway apply makes the first control plane'
+        ? 'slipway apply creates the first control plane'
         : 'slipway status and slipway verify show what is wrong with it',
   });
 }
@@ -328,12 +328,12 @@ async function readHost(host: Host, { cluster, runner }: GatherOptions): Promise
   const [factsText, rest] = result.stdout.split(`${FACTS_END}\n`);
   const [stateText, stamp] = rest?.split(`${STATE_END}\n`) ?? [];
   if (factsText === undefined || stateText === undefined || stamp === undefined) {
-    throw new SlipwayError(`the facts of ${host.name} did not arrive whole (exit code ${result.code})`, {
+    throw new SlipwayError(`the facts of ${host.name} are incomplete (exit code ${result.code})`, {
       code: 'FACTS_INCOMPLETE',
       category: 'failed',
       where: { host: host.name },
       evidence: result.stderr.slice(-2000),
-      hint: 'run the command again with -v, and look at what the host says',
+      hint: 'run the command again with -v, and check the host’s output',
     });
   }
   const facts = parseFacts(factsText, clock, host.name);

@@ -82,7 +82,7 @@ export function recordRotations(context: Context): Desired[] {
     .map(({ name }) => ({
       id: stepId(name, 'prepare-host', 'rotations'),
       host: name,
-      summary: `record how far its keys are rotated in ${STAGES_FILE}`,
+      summary: `record the key rotation stage in ${STAGES_FILE}`,
       action: { kind: 'file', path: STAGES_FILE, mode: '0644', owner: 'root:root', content: { text: `${stages}\n` } },
       after: [sharedStep],
     }));

@@ -28,7 +28,7 @@ export function dropUnreadable(context: Context, observer: Host, applied: readon
     {
       id: addonStep(observer, 'unreadable'),
       host: observer.name,
-      summary: 'start cluster services anew, and drop what was encrypted with the key of another state directory',
+      summary: 'restart cluster services, and delete objects encrypted with the key of another state directory',
       drift: true,
       action: { kind: 'script', script: script(ours) },
       lane: 'api',

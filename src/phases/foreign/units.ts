@@ -46,7 +46,7 @@ export function stopForeign(context: Context): Desired[] {
       {
         id: stopForeignStep(host),
         host: host.name,
-        summary: `stop what runs with the authorities of another cluster: ${units.join(', ')}`,
+        summary: `stop units that use the CAs of another cluster: ${units.join(', ')}`,
         drift: true,
         action: {
           kind: 'script',

@@ -19,7 +19,7 @@ export function drain({ dead, force, timeout }: Removal): Phase<Context> {
   return {
     id: 'drain',
     title: 'Drain',
-    summary: 'Takes no new pods to the nodes, and evicts those that are there; disruption budgets are respected.',
+    summary: 'Cordons the nodes and evicts their pods; PodDisruptionBudgets are respected.',
     plan(context) {
       const leaving = plannedHosts(context).filter((host) => isNode(host) && registeredNodes(context)?.has(host.name));
       const first = leaving.length > 1 && !dead ? [cordonAll(observerOf(context)!, leaving)] : [];

@@ -16,7 +16,7 @@ import { deletePods, detachVolumes } from './volumes.ts';
 export function forgetNodes({ dead }: Removal): Phase<Context> {
   return {
     id: 'forget-nodes',
-    title: 'Forget the nodes',
+    title: 'Delete the nodes',
     summary: 'Deletes the nodes; one that was removed as dead cannot register again should it start.',
     plan: (context) =>
       plannedHosts(context)
@@ -26,7 +26,7 @@ export function forgetNodes({ dead }: Removal): Phase<Context> {
           id: stepOf(context, 'node', host),
           host: observerOf(context)!.name,
           concerns: host.name,
-          summary: dead ? `delete the node ${host.name}, and refuse it should it start again` : `delete the node ${host.name}`,
+          summary: dead ? `delete the node ${host.name}, and block it from registering again` : `delete the node ${host.name}`,
           action: { kind: 'script', script: forgetScript(context, { host, dead }) },
           // A kubelet that still runs would register it again, and a bridge that is left would have the subnet that the node loses.
           after: [

@@ -10,7 +10,7 @@ import { afterwards, reached, stepOf } from './removal.ts';
 export const leaveEndpoints: Phase<Context> = {
   id: 'leave-endpoints',
   title: 'Leave the API endpoints',
-  summary: 'Takes the API servers and members of etcd that go from the lists of all other hosts.',
+  summary: 'Removes the departing API servers and etcd members from the lists of all other hosts.',
   plan(context) {
     const leaving = plannedHosts(context).filter(isServer);
     if (leaving.length === 0) return [];

@@ -9,7 +9,7 @@ import { afterwards, reached, stepOf } from './removal.ts';
 export const leaveFirewalls: Phase<Context> = {
   id: 'leave-firewalls',
   title: 'Leave the firewalls',
-  summary: 'Takes the control planes and members of etcd that go from what the firewalls of all other hosts let in.',
+  summary: 'Removes the departing control planes and etcd members from the firewall allow-lists of all other hosts.',
   plan(context) {
     const leaving = plannedHosts(context).filter(isServer);
     if (leaving.length === 0) return [];

@@ -8,15 +8,15 @@ import { forget, restoreFiles, restoreSystem } from './scripts.ts';
 
 export const giveBack: Phase<Context> = {
   id: 'give-back',
-  title: 'Give the hosts back',
-  summary: 'Puts files, kernel parameters and users back as they were, and forgets that it was there.',
+  title: 'Uninstall from the hosts',
+  summary: 'Restores the original files, kernel parameters and users, and removes Slipway’s records.',
   plan: (context) => [
     ...resetting(
       'files',
-      'remove every file of the cluster, and put back what was there',
+      'remove every file of the cluster, and restore the originals',
       () => restoreFiles,
     )(context).map((step) => ({ ...step, ...deleting(dataOn(context, step.host)) })),
-    ...resetting('system', 'put back kernel parameters, users and units', () => restoreSystem)(context),
+    ...resetting('system', 'restore kernel parameters, users and units', () => restoreSystem)(context),
     ...resetting('record', 'forget the host', () => forget)(context),
   ],
 };

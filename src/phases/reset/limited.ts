@@ -26,8 +26,8 @@ export function cautions(context: Context, healthy: ReadonlySet<string>): Cautio
     const orphans = staying.filter((host) => isReady(context, host));
     if (orphans.length === 0) return [];
     throw unsafe(leaving, {
-      message: `with ${names(leaving)} the whole cluster goes, and ${names(orphans)} would stay behind in it`,
-      hint: 'slipway reset without --limit gives all hosts back; of those that do not answer any more: slipway remove HOST --dead, before',
+      message: `resetting ${names(leaving)} destroys the whole cluster, and ${names(orphans)} would be orphaned`,
+      hint: 'slipway reset without --limit resets all hosts; for unreachable hosts, first run slipway remove HOST --dead',
     });
   }
   const answer = (voters ?? []).filter(({ name }) => healthy.has(name));
@@ -36,7 +36,7 @@ export function cautions(context: Context, healthy: ReadonlySet<string>): Cautio
   if (answer.length >= needed && left < needed)
     throw unsafe(going, {
       message: `without ${names(going)} etcd would have ${left} of its ${voters?.length} members, and needs ${needed}`,
-      hint: `so that they leave it first, one after the other: ${going.map(({ name }) => `slipway remove ${name}`).join('; ')}. The whole cluster: slipway reset without --limit`,
+      hint: `remove them from etcd first, one at a time: ${going.map(({ name }) => `slipway remove ${name}`).join('; ')}. The whole cluster: slipway reset without --limit`,
     });
   return leaving.flatMap((host) => caution(context, { host, members: going.includes(host) ? voters : undefined }) ?? []);
 }
@@ -46,13 +46,13 @@ function caution(context: Context, { host, members }: { host: Host; members: rea
   if (members)
     return {
       host: name,
-      message: `etcd goes on counting it as one of its ${members.length} members`,
+      message: `etcd still counts it as one of its ${members.length} members`,
       hint: `slipway remove ${name} takes it out first`,
     };
   if (!knownMembers(context) && isEtcdMember(host) && stateOf(context, host).units['etcd.service']?.active === 'active')
     return {
       host: name,
-      message: 'etcd runs there, and no control plane that answers tells whether the others have a quorum without it',
+      message: 'etcd runs there, and no reachable control plane reports whether the others have a quorum without it',
       hint: 'slipway status shows what is down',
     };
   if (isNode(host) && isReady(context, host))

@@ -12,14 +12,14 @@ import { endContainers, spareRuntime, stopUnits } from './scripts.ts';
 export const stop: Phase<Context> = {
   id: 'stop',
   title: 'Stop everything',
-  summary: 'Stops and disables the units, ends what is left of pods, and unmounts their volumes.',
+  summary: 'Stops and disables the units, terminates remaining pods, and unmounts their volumes.',
   plan: (context) => [
     ...resetting(
       'units',
       'stop and disable every unit of the cluster',
       unitsScript,
     )(context).map((step) => waiting(step, { after: [finalBackupStep] })),
-    ...resetting('containers', 'end all pods', ({ facts }, host) => endContainers(facts[host.name]!))(context),
+    ...resetting('containers', 'terminate all pods', ({ facts }, host) => endContainers(facts[host.name]!))(context),
   ],
 };
 

@@ -6,6 +6,6 @@ import { undoNetwork } from './scripts.ts';
 export const unlinkNetwork: Phase<Context> = {
   id: 'unlink-network',
   title: 'Remove the pod network',
-  summary: 'Removes interfaces, routes and packet filter chains of flannel, kube-proxy, the kubelet and Slipway; no rule of anybody else.',
+  summary: 'Removes interfaces, routes and packet filter chains of flannel, kube-proxy, the kubelet and Slipway; other rules are kept.',
   plan: resetting('network', 'remove the pod network and its packet filter chains', () => undoNetwork),
 };

@@ -41,8 +41,8 @@ export function inBatches(context: Context): (installation: Installation) => Des
 function effectOf(context: Context, host: Host, { restarted }: Turn): string {
   if (isDrained(context, host)) return 'pods move to other nodes first';
   return restarted.includes(kubelet) && semver.lt(versionsOn(context, host).kubelet, KEEPS_READINESS)
-    ? 'pods go on running, and those with probes leave their Services for some seconds'
-    : 'pods go on running';
+    ? 'pods keep running, and those with probes leave their Services for some seconds'
+    : 'pods keep running';
 }
 
 /** A kubelet before it takes a container for not ready until it has probed it itself (kubernetes, the feature gate ChangeContainerStatusOnKubeletRestart). */

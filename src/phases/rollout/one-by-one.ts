@@ -47,7 +47,7 @@ export function oneByOne(context: Context): (installation: Installation) => Desi
   if (turns.some((host) => foreignUnits(context, host).length > 0)) return (installation) => stepsOf([installation]);
   const shared = new Map(turns.map((host) => [host, filesOf(context, host, node).map(({ id }) => id)]));
   const intact = new Map(turns.map((host) => [host, isIntact(context, host)]));
-  const effect = takesApiAway(context, turns) ? 'the API is away for some seconds' : 'the API goes on answering';
+  const effect = takesApiAway(context, turns) ? 'the API is unavailable for a few seconds' : 'the API stays available';
   return (installation) => {
     const { host, component, inputs, start } = installation;
     if (start === undefined || !turns.includes(host) || !hasGate(context, host, component)) return stepsOf([installation]);
@@ -172,7 +172,7 @@ function handOver(host: Host, heirs: readonly Host[]): Desired {
   return {
     id: stepId(host.name, etcd.name, 'leadership'),
     host: host.name,
-    summary: 'hand the leadership of etcd to another member, should it be here',
+    summary: 'transfer etcd leadership if this member is the leader',
     action: {
       kind: 'script',
       script:
@@ -194,7 +194,7 @@ function gate(context: Context, { host, component }: Installation, trials: reado
   return {
     id: servesStep(host, component),
     host: host.name,
-    summary: `wait until ${component.name} serves${hasUnit(context, host, unitOf(component)) ? ' again' : ''}`,
+    summary: `wait until ${component.name} is healthy${hasUnit(context, host, unitOf(component)) ? ' again' : ''}`,
     action: {
       kind: 'wait',
       ...(notes.length > 0 ? { before: notes.join('\n') } : {}),

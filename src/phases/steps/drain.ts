@@ -68,24 +68,24 @@ export function explainDrain(evidence: string): { evidence: string; hint: string
   const lines = [...new Set([...doubled, ...left.trim().split('\n')])].filter((line) => line !== '');
   const some = (words: string): boolean => lines.some((line) => line.includes(words));
   const ways = [
-    ...(some(DOUBLED) ? ['leave each pod one budget (kubectl get pdb -A -o wide shows their selectors)'] : []),
-    ...(some(HELD) ? ['let the budgets allow it (more replicas, or another budget)'] : []),
+    ...(some(DOUBLED) ? ['give each pod only one PodDisruptionBudget (kubectl get pdb -A -o wide shows their selectors)'] : []),
+    ...(some(HELD) ? ['make the PodDisruptionBudgets allow it (add replicas, or relax them)'] : []),
     ...(some(ALONE) ? ['delete the pods that have no controller'] : []),
-    ...(some(ENDING) ? ['give them longer (--timeout; of an upgrade, --drain-timeout)'] : []),
-    ...(some(KEPT) ? ['take those finalizers off, if nobody is left who would'] : []),
-    ...(some(AWAITED) ? ['wait until their time is over'] : []),
+    ...(some(ENDING) ? ['give them longer (--timeout; for an upgrade, --drain-timeout)'] : []),
+    ...(some(KEPT) ? ['remove those finalizers, if no controller is left to do so'] : []),
+    ...(some(AWAITED) ? ['wait until their grace period ends'] : []),
   ];
   const forced = [
-    ...(some(AWAITED) ? ['leaves them a second to end'] : []),
-    ...(some(KEPT) ? ['waits only half a minute for a pod whose time is over'] : []),
-    ...([DOUBLED, HELD, ALONE, AWAITED, KEPT].some(some) ? ['deletes what has no controller', 'asks no budget'] : []),
+    ...(some(AWAITED) ? ['gives them one second to terminate'] : []),
+    ...(some(KEPT) ? ['waits only half a minute for a pod whose grace period has ended'] : []),
+    ...([DOUBLED, HELD, ALONE, AWAITED, KEPT].some(some) ? ['deletes pods without a controller', 'ignores PodDisruptionBudgets'] : []),
   ];
   const force = forced.length > 0 ? `, or add --force, which ${list(forced)}` : '';
   return {
     evidence: lines.length > 0 ? lines.join('\n') : [...new Set(evidence.slice(0, evidence.indexOf(whole)).trim().split('\n'))].join('\n'),
     hint:
-      `${node} stays cordoned, and nothing else was done to it: ${ways.join('; ') || 'mend what is named'}, then run the same command again` +
-      `${force}; kubectl uncordon ${node} lets it take pods again instead`,
+      `${node} stays cordoned, and nothing else was done to it: ${ways.join('; ') || 'fix the reported problem'}, then run the same command again` +
+      `${force}; kubectl uncordon ${node} makes it schedulable again instead`,
     code: 'DRAIN_FAILED',
   };
 }

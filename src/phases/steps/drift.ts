@@ -72,11 +72,11 @@ function reinstalledHosts(context: Context): Host[] {
 export function refuseLostMembers(context: Context): void {
   const lost = reinstalledHosts(context).find(isEtcdMember);
   if (lost)
-    throw new SlipwayError(`${lost.name} was installed anew, and etcd still counts on the data that it had`, {
+    throw new SlipwayError(`${lost.name} was reinstalled, but etcd still expects its previous data`, {
       code: 'MEMBER_LOST',
       category: 'refused',
       where: { host: lost.name },
-      hint: `slipway remove ${lost.name} --dead, write it to the cluster file again, then slipway join ${lost.name}`,
+      hint: `slipway remove ${lost.name} --dead, add it to the cluster file again, then slipway join ${lost.name}`,
     });
 }
 

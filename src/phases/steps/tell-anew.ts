@@ -21,7 +21,7 @@ export function tellAnew(cluster: Cluster): Shell {
 export const tellingStep = (cluster: Cluster, observer: Host, order: { id: StepId; after: readonly StepId[] }): Desired => ({
   ...order,
   host: observer.name,
-  summary: 'have the API servers tell extension API servers anew whom to believe',
+  summary: 'republish the trusted CAs for extension API servers',
   action: { kind: 'script', script: tellAnew(cluster), timeoutSeconds: RELOADING },
   lane: 'api',
 });

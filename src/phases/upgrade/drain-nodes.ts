@@ -21,7 +21,7 @@ export const drainNodes: Phase<Context> = {
   id: 'drain-nodes',
   title: 'Drain nodes',
   summary:
-    'Moves the pods of a node elsewhere before its turn, where its kubelet gets another minor, and lets it take pods again after it.',
+    'Drains each node before a minor upgrade of its kubelet, and uncordons it afterwards.',
   plan(context) {
     const observer = observerOf(context);
     const nodes = registeredNodes(context);
@@ -56,7 +56,7 @@ ${drainScript({ node: host.name, force, timeout, kubelet: !isAway(context, host)
         {
           ...common,
           id: uncordonStep(observer, host),
-          summary: `let ${host.name} take pods again`,
+          summary: `uncordon ${host.name}`,
           action: {
             kind: 'script',
             script: `s_ours=$(${KUBECTL} get node ${name} -o go-template='{{range $k, $v := .metadata.annotations}}{{if eq $k "${CORDONED}"}}yes{{end}}{{end}}')

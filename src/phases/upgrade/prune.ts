@@ -16,7 +16,7 @@ import { versionLeft } from './save-etcd.ts';
 export const prune: Phase<Context> = {
   id: 'prune',
   title: 'Remove old versions',
-  summary: 'Removes binaries and images that are older than those of the version before.',
+  summary: 'Removes binaries and images that are older than the previous version.',
   plan(context) {
     const hosts = plannedHosts(context);
     return hosts.flatMap((host): Desired[] => {

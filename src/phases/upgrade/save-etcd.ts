@@ -21,8 +21,8 @@ import { deliveryStep, savedStep, unitStep } from '../steps/step-ids.ts';
 /** The last thing that is done before what serves gets another version of Kubernetes or etcd: everybody has all bytes, and there is something to go back to. */
 export const saveEtcd: Phase<Context> = {
   id: 'save-etcd',
-  title: 'Save what etcd has',
-  summary: 'Waits until every host has all that it needs, and saves a snapshot of etcd on one member, proven as that of a backup is.',
+  title: 'Save an etcd snapshot',
+  summary: 'Waits until every host has all that it needs, and saves a snapshot of etcd on one member, verified like a backup.',
   plan(context): Desired[] {
     const planned = plannedHosts(context);
     const host = planned.find((each) => isEtcdMember(each) && hasUnit(context, each, `${etcd.name}.service`) && !isLearner(context, each));
@@ -40,7 +40,7 @@ export const saveEtcd: Phase<Context> = {
       {
         id: savedStep(host),
         host: host.name,
-        summary: `save a snapshot of etcd in ${file}, and try it`,
+        summary: `save a snapshot of etcd in ${file}, and verify it`,
         action: {
           kind: 'script',
           // In a shell of its own, which lowers its priority.
