@@ -89,7 +89,7 @@ export const breakages: readonly Breakage[] = [
     breaks: 'systemctl stop kube-apiserver etcd; mv /var/lib/etcd/member /root/; systemctl start --no-block etcd',
     // It starts by itself.
     mends: `mv /root/member /var/lib/etcd/; systemctl restart kube-apiserver kube-scheduler kube-controller-manager; until ${KUBECTL} get --raw /readyz >/dev/null 2>&1; do sleep 0.2; done`,
-    named: { units: /cp-1: etcd\.service does not get ready/ },
+    named: { units: /cp-1: etcd\.service does not become ready/ },
     evidence: /had data of etcd, and has none/,
   },
   {
@@ -106,8 +106,8 @@ export const breakages: readonly Breakage[] = [
     mends: 'systemctl start kube-scheduler',
     named: {
       units: /^cp-1: kube-scheduler\.service is inactive$/,
-      scheduler: /cp-1: .*no kube-scheduler leads/,
-      scheduling: /nobody chooses a node/,
+      scheduler: /cp-1: .*kube-scheduler has no leader/,
+      scheduling: /the pod of a Deployment is not scheduled/,
     },
   },
   {
@@ -117,7 +117,7 @@ export const breakages: readonly Breakage[] = [
       'sed -i "s/--proxy-mode=[a-z]*/--proxy-mode=nonsense/" /etc/systemd/system/kube-proxy.service; systemctl daemon-reload; systemctl restart kube-proxy',
     mends:
       'sed -i "s/--proxy-mode=[a-z]*/--proxy-mode=iptables/" /etc/systemd/system/kube-proxy.service; systemctl daemon-reload; systemctl restart kube-proxy',
-    named: { units: /^w-2: kube-proxy\.service (?:ends again and again|does not get ready)/, 'kube-proxy': /^w-2: /, services: /^w-2: / },
+    named: { units: /^w-2: kube-proxy\.service (?:keeps restarting|does not become ready)/, 'kube-proxy': /^w-2: /, services: /^w-2: / },
     evidence: /command failed.*nonsense/,
   },
   {
@@ -148,14 +148,14 @@ export const breakages: readonly Breakage[] = [
     host: 'cp-1',
     breaks: apiServer('s/--allow-privileged=true/--allow-privileged=false/', `${UNITS}/kube-apiserver.service`),
     mends: apiServer('s/--allow-privileged=false/--allow-privileged=true/', `${UNITS}/kube-apiserver.service`),
-    named: { privileged: /^the API server takes no privileged pod, in no namespace$/ },
+    named: { privileged: /^the API server rejects privileged pods in all namespaces$/ },
   },
   {
     name: 'an API server that lets everything privileged run',
     host: 'cp-1',
     breaks: apiServer('s/enforce: baseline/enforce: privileged/', '/etc/kubernetes/apiserver/admission.yaml'),
     mends: apiServer('s/enforce: privileged/enforce: baseline/', '/etc/kubernetes/apiserver/admission.yaml'),
-    named: { privileged: /^a namespace without labels takes a privileged pod: Pod Security is not enforced$/ },
+    named: { privileged: /^a namespace without labels accepts a privileged pod: Pod Security is not enforced$/ },
   },
   {
     name: 'a node whose pods get no network, in the words of its kubelet',

@@ -81,7 +81,7 @@ describe('a cluster that lost hosts for good', () => {
 
   test('is not well, and is not changed, while etcd runs on files that were deleted; but it gives a backup', async () => {
     await lab.on('cp-1', 'rm /var/lib/etcd/member/snap/db /var/lib/etcd/member/wal/*.wal /srv/backup/*');
-    expect((await lab.slipway('status')).stdout).toContain('is not well: cp-1: etcd has lost its database and its write-ahead log');
+    expect((await lab.slipway('status')).stdout).toContain('is unhealthy: cp-1: etcd has lost its database and its write-ahead log');
     const { exitCode, stderr } = await lab.slipway('apply', '--yes');
     expect([exitCode, stderr]).toEqual([5, expect.stringMatching(/\[ETCD_FILES_DELETED\][^]*slipway backup/)]);
     await lab.on('cp-1', 'systemctl start slipway-backup');
@@ -96,7 +96,7 @@ describe('a cluster that lost hosts for good', () => {
     for (const lost of ['cluster.yaml', 'cluster.lock', `${lab.name}.state`]) await rm(join(lab.directory, lost), { recursive: true });
     await lab.on('cp-1', 'systemctl stop etcd; rm -rf /var/lib/etcd/*');
     const { stderr } = await lab.ok('restore', 'all.backup', '--identity', 'key.txt', '--confirm', lab.name);
-    expect(stderr).toContain('and works');
+    expect(stderr).toContain('and is healthy');
 
     expect(await lab.kubectl(objects)).toBe(uids);
     expect(Buffer.from(await lab.kubectl('get secret hidden -o jsonpath="{.data.word}"'), 'base64').toString()).toBe('found');

@@ -132,7 +132,7 @@ describe('a cluster of one control plane and one worker', () => {
   test('goes on without the dead one where that is wished, and remembers what it is owed', async () => {
     expect((await lab.slipway('apply', '--yes')).exitCode).toBe(4);
     const { stderr } = await lab.ok('apply', '--yes', '--skip-unreachable');
-    expect(stderr).toContain('w-1 cannot be reached and is left out');
+    expect(stderr).toContain('w-1 cannot be reached and is skipped');
     expect(stderr).toContain('Nothing to change');
     const { stdout } = await lab.ok('status', '-o', 'json');
     const { hosts } = JSON.parse(stdout) as ClusterStatus;
@@ -145,7 +145,7 @@ describe('a cluster of one control plane and one worker', () => {
 
   test('loses the dead one for ever, without a hand on it', async () => {
     const { exitCode, stderr } = await lab.slipway('remove', 'w-1', '--yes');
-    expect([exitCode, stderr]).toEqual([4, expect.stringContaining('when it is gone for ever: slipway remove w-1 --dead')]);
+    expect([exitCode, stderr]).toEqual([4, expect.stringContaining('if it is permanently gone: slipway remove w-1 --dead')]);
     expect(await touched(lab.slipway('remove', 'w-1', '--dead', '--yes', '--events', '-'))).toEqual(['cp-1']);
     expect(await nodes()).toEqual(['cp-1', 'w-2']);
     // Kubernetes by itself would keep it attached for six minutes.
@@ -231,7 +231,7 @@ describe('a cluster of one control plane and one worker', () => {
     expect([exitCode, stderr]).toEqual([
       1,
       expect.stringMatching(
-        /cp-\d: could not wait until kube-apiserver serves again; what ran before was put back, and serves again \[STEP_FAILED\]/,
+        /cp-\d: could not wait until kube-apiserver is healthy again; the change was rolled back, and the component is healthy again \[STEP_FAILED\]/,
       ),
     ]);
     expect(stderr).toMatch(/\|.*invalid argument \\?"many\\?" for/);
@@ -248,7 +248,7 @@ describe('a cluster of one control plane and one worker', () => {
     expect([node.exitCode, node.stderr]).toEqual([
       1,
       expect.stringContaining(
-        `${first}: could not wait until its units are up, and the API finds the node and its pods as ready as before; what ran before was put back, and serves again [STEP_FAILED]`,
+        `${first}: could not wait until its units are up, and the API finds the node and its pods as ready as before; the change was rolled back, and the component is healthy again [STEP_FAILED]`,
       ),
     ]);
     expect(node.stderr).toMatch(/\|.*invalid argument \\?"many\\?" for/);
@@ -275,7 +275,7 @@ describe('a cluster of one control plane and one worker', () => {
     // Nobody confirms these.
     const some = await lab.slipway('reset', '--limit', 'cp-3,w-2');
     expect(some.exitCode).toBe(3);
-    expect(some.stderr).toMatch(/cp-3: etcd goes on counting it as one of its 3 members .*slipway remove cp-3/);
+    expect(some.stderr).toMatch(/cp-3: etcd still counts it as one of its 3 members .*slipway remove cp-3/);
     expect(some.stderr).toMatch(/w-2: it is a node of the running cluster.*slipway remove w-2/);
     expect(await members()).toEqual(['cp-1 started', 'cp-2 started', 'cp-3 started']);
   });
@@ -285,7 +285,7 @@ describe('a cluster of one control plane and one worker', () => {
     await writeFile(clusterFile, before.replace(/name: cp-3,/, '$& privateAddress: 10.86.250.13,'));
     const { exitCode, stderr } = await lab.slipway('apply', '--yes');
     await writeFile(clusterFile, before);
-    expect([exitCode, stderr]).toEqual([5, expect.stringContaining('cp-3 has the address 10.86.250.13, and is a member of etcd at')]);
+    expect([exitCode, stderr]).toEqual([5, expect.stringContaining('cp-3 has the address 10.86.250.13, but is an etcd member at')]);
   });
 
   test('is told the safe order when too many are to leave at once', async () => {
@@ -309,11 +309,11 @@ describe('a cluster of one control plane and one worker', () => {
     const apply = await lab.slipway('apply', '--yes', '--skip-unreachable');
     expect([apply.exitCode, apply.stderr]).toEqual([
       5,
-      expect.stringMatching(/etcd on cp-[12] cannot be restarted while cp-3 does not answer/),
+      expect.stringMatching(/etcd on cp-[12] cannot be restarted while cp-3 does not respond/),
     ]);
     // Who only looks, or mends something else, is not in the way of etcd.
     expect((await lab.ok('status', '--drift')).stdout).toContain('No drift was found.');
-    expect((await lab.ok('repair', '--yes', '--skip-unreachable')).stderr).toContain('Nothing to mend');
+    expect((await lab.ok('repair', '--yes', '--skip-unreachable')).stderr).toContain('Nothing to repair');
     await writeFile(clusterFile, before);
   });
 

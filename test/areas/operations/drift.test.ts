@@ -37,7 +37,7 @@ describe('drift', () => {
     const { stdout } = await lab.ok('status', '--drift');
     expect(stdout).toContain('No drift');
     const { stderr } = await lab.ok('repair', '--yes');
-    expect(stderr).toContain('Nothing to mend');
+    expect(stderr).toContain('Nothing to repair');
   });
 
   test('is shown line by line, and mended alone', async () => {

@@ -138,7 +138,7 @@ describe('reset', () => {
     await writeFile(file, text.replace('network: { ', 'network: { podCidr: 198.18.0.0/16, '));
     const { stderr } = await lab.ok('reset', '--confirm', lab.name);
     await writeFile(file, text);
-    expect(stderr).toContain('the hosts are as they were found');
+    expect(stderr).toContain('the hosts are back in their original state');
     expect(await lab.on('cp-1', END_NESTED)).toBe('ran');
     expect(await lab.on('cp-1', 'ls -A /opt/slipway && stat -c %U /opt/slipway')).toBe('cluster.yaml\nlost+found\nnobody');
     expect(await lab.on('w-1', 'ls -A /opt/slipway && rm -r /opt/slipway')).toBe('later');

@@ -77,12 +77,12 @@ describe('verify', () => {
       ]);
       const drift = await lab.ok('status', '--drift');
       expect(drift.stdout).toMatch(/^w-1 could not be read: .*\[REMOTE_UNREACHABLE\]$/m);
-      expect(drift.stdout).toContain('No drift was found.\nWhether anything was changed on w-1 is not known.');
+      expect(drift.stdout).toContain('No drift was found.\nCould not check w-1 for drift.');
 
       const { exitCode, report, failed } = await verify(lab);
       expect([exitCode, report.ok, failed['hosts']?.message]).toEqual([1, false, expect.stringMatching(/^w-1: /)]);
       const answers = Object.fromEntries(report.checks.map((check) => [check.id, check]));
-      expect(answers['kubelet']).toMatchObject({ ok: 'pass', message: '2 kubelets; not looked at: w-1', unseen: ['w-1'] });
+      expect(answers['kubelet']).toMatchObject({ ok: 'pass', message: '2 kubelets; not checked: w-1', unseen: ['w-1'] });
       expect(answers['pod-network']).toMatchObject({ ok: 'pass', unseen: ['w-1'] });
       expect(answers['scheduling']).toMatchObject({ ok: 'pass' });
     } finally {

@@ -72,10 +72,7 @@ describe('a cluster and what belongs to it', () => {
 
     test('is shown by status and verify, which say so first', async () => {
       const drift = await lab.slipway('status', '--drift');
-      expect([drift.exitCode, drift.stdout]).toEqual([
-        5,
-        expect.stringContaining('Whether anything was changed on cp-1, w-1 is not known.'),
-      ]);
+      expect([drift.exitCode, drift.stdout]).toEqual([5, expect.stringContaining('Could not check cp-1, w-1 for drift.')]);
       const status = await lab.slipway('status');
       expect(status.exitCode).toBe(0);
       expect(status.stdout.split('\n')[0]).toContain('[CLUSTER_STATE_MISSING]');
@@ -171,7 +168,7 @@ describe('a cluster and what belongs to it', () => {
     await refused('OUTAGE_NOT_ACCEPTED', ['plan', 'apply --yes']);
     await refused('BACKEND_SPLIT', ['apply --yes --limit w-1', 'apply --yes --limit w-1 --accept-outage']);
     expect((await lab.ok('join', 'w-1', '--yes')).stderr).not.toContain('net-conf.json');
-    expect((await lab.ok('status')).stdout).toContain(' is well');
+    expect((await lab.ok('status')).stdout).toContain(' is healthy');
   });
 
   test('has nothing of its former backend then, by which packets would go on as before; nor does an API that is down let it by', async () => {
@@ -195,7 +192,7 @@ describe('a cluster and what belongs to it', () => {
     await lab.on('w-1', 'chmod 0666 /etc/flannel/net-conf.json /etc/kubernetes/kubelet.conf');
     await lab.ok('repair', '--yes');
     expect(await lab.on('w-1', 'stat -c %a /etc/flannel/net-conf.json /etc/kubernetes/kubelet.conf')).toBe('600\n600');
-    expect((await lab.ok('status', '--drift')).stdout).toContain(' is well');
+    expect((await lab.ok('status', '--drift')).stdout).toContain(' is healthy');
   });
 
   test('gets the MTU that the file names, for new pods and on the link between nodes', async () => {
@@ -248,7 +245,7 @@ f=/etc/kubernetes/pki/$name.crt; [ ! -f $f ] || cp /etc/kubernetes/pki/ca.crt $f
     );
     const before = await lab.on('w-1', start);
     const back = await lab.ok('apply', '--yes');
-    expect(back.stderr).toContain('stop what runs with the authorities of another cluster');
+    expect(back.stderr).toContain('stop units that use the CAs of another cluster');
     for (const pid of before.split('\n').filter((line) => line !== ''))
       expect(await lab.on('w-1', start)).not.toMatch(new RegExp(`^${pid}$`, 'm'));
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');

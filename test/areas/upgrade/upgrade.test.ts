@@ -63,7 +63,7 @@ describe('an upgrade that was killed when the control plane had had its turn', (
       'UPGRADE_STORED_VERSIONS',
     ]);
     expect(stderr).toMatch(/emptyDir volumes is lost when its pod moves: default\/alone and default\/held-/);
-    expect(stderr).not.toContain('nobody could tell');
+    expect(stderr).not.toContain('could not check:');
     expect(await ours()).toEqual(untouched);
     await lab.on('cp-1', `${LOCAL_ETCDCTL} del /registry/workloads/default/old`);
     await lab.kubectl(`delete ${manifest}`);
@@ -108,7 +108,10 @@ for d in *; do if [ -L $d ]; then cp -P $d /opt/slipway; else mkdir /opt/slipway
     const program = { host: 'cp-1', name: 'kube-apiserver', version: NEW };
     await spoil(lab, program, EXITS);
     const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes').finally(() => mend(lab, program));
-    expect([exitCode, ...errorsIn(stderr)]).toEqual([1, expect.stringContaining('what ran before was put back, and serves again')]);
+    expect([exitCode, ...errorsIn(stderr)]).toEqual([
+      1,
+      expect.stringContaining('the change was rolled back, and the component is healthy again'),
+    ]);
     expect(await objects()).toBe(before);
     await lab.on('cp-1', hasDataOf(componentVersions(NEW).etcd));
   });
@@ -116,7 +119,7 @@ for d in *; do if [ -L $d ]; then cp -P $d /opt/slipway; else mkdir /opt/slipway
   test('leaves a cluster whose status says so, and whose hosts are mended at the versions that they have', async () => {
     expect(await killedAt(lab, ['upgrade', '--to', NEW, '--yes'], whenDone('cp-1/kube-apiserver/serves'))).toBe('SIGKILL');
     const { stdout } = await lab.ok('status');
-    expect(stdout).toContain(`slipway upgrade --to ${NEW} takes all of it there.\n  or back to ${OLD}: slipway upgrade --rollback`);
+    expect(stdout).toContain(`slipway upgrade --to ${NEW} completes the upgrade.\n  or roll back to ${OLD}: slipway upgrade --rollback`);
     await lab.on('w-1', 'systemctl stop kube-proxy && rm /opt/slipway/bin/kube-proxy');
     await lab.ok('repair', '--yes');
     expect(await lab.on('w-1', 'systemctl is-active kube-proxy && readlink /opt/slipway/bin/kube-proxy')).toBe(
@@ -136,7 +139,10 @@ for d in *; do if [ -L $d ]; then cp -P $d /opt/slipway; else mkdir /opt/slipway
     const program = { host: 'w-1', name: 'kube-proxy', version: NEW };
     await spoil(lab, program, EXITS);
     const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes').finally(() => mend(lab, program));
-    expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/w-1: .*; what ran before was put back, and serves again/)]);
+    expect([exitCode, stderr]).toEqual([
+      1,
+      expect.stringMatching(/w-1: .*; the change was rolled back, and the component is healthy again/),
+    ]);
     expect(stderr).toContain('cannot start in this test');
     expect(await kubeletVersions(lab)).toBe(`v${NEW} v${OLD}`);
     expect(await lab.on('w-1', 'systemctl is-active kube-proxy')).toBe('active');
@@ -179,7 +185,7 @@ for d in *; do if [ -L $d ]; then cp -P $d /opt/slipway; else mkdir /opt/slipway
     await refused(lab, [`restore --before-upgrade --confirm ${lab.name}`], { code: 'RESTORE_KEY_DROPPED' });
     await withKey('key-0', 'key-1');
     const { stderr } = await lab.ok('restore', '--before-upgrade', '--confirm', lab.name);
-    expect(stderr).toContain('and works');
+    expect(stderr).toContain('and is healthy');
     expect([await kubeletVersions(lab), await objects()]).toEqual([`v${OLD} v${OLD}`, before]);
     expect(await lab.kubectl('get configmap later --ignore-not-found')).toBe('');
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
