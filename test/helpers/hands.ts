@@ -57,6 +57,6 @@ export async function mended(lab: TestLab, hands: Hands): Promise<void> {
   expect((await lab.slipway('status', '--drift')).exitCode).toBe(2);
   if (hands.killedAfter !== undefined) expect(await killedAt(lab, ['repair', '--yes'], afterSteps(hands.killedAfter))).toBe('SIGKILL');
   await lab.ok('repair', '--yes');
-  expect((await lab.ok('status', '--drift')).stdout).toMatch(/No drift: the hosts are as they were left\.$/);
+  expect((await lab.ok('status', '--drift')).stdout).toMatch(/No drift: the hosts are unchanged\.$/);
   expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
 }

@@ -162,7 +162,7 @@ describe('the network between hosts', () => {
       ['w-2', 'ok', 'ok', '-'],
     ]);
     expect(stdout).toContain('tried: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld');
-    expect(stdout).toContain('6 of 6 ways between 3 hosts are free');
+    expect(stdout).toContain('6 of 6 paths between 3 hosts are open');
     await expectNothingLeft();
   });
 
@@ -173,7 +173,7 @@ describe('the network between hosts', () => {
       for (const args of [['plan'], ['apply', '--yes']]) {
         const { exitCode, stderr } = await lab.slipway(...args);
         expect(stderr).toMatch(wanted);
-        expect(stderr).toContain('one thing stands in the way; nothing was changed');
+        expect(stderr).toContain('one preflight error; nothing was changed');
         expect(exitCode).toBe(5);
       }
       await expectNothingLeft();
@@ -189,7 +189,7 @@ describe('the network between hosts', () => {
 
       const skipped = await lab.slipway('plan', '--skip-check', 'reachability');
       expect(skipped.exitCode).toBe(0);
-      expect(skipped.stderr).toContain('the check reachability is skipped, as asked for');
+      expect(skipped.stderr).toContain('the check reachability is skipped, as requested');
     } finally {
       await lab.on('w-1', 'iptables -w -D INPUT -p udp --dport 8472 -j DROP');
     }
@@ -305,7 +305,7 @@ describe('a host that somebody else has taken over', () => {
 
     test.each([['plan'], ['apply', '--yes']])('gets no certificate for that from %s', async (...words) => {
       const { exitCode, stderr } = await lab.slipway(...words, ...EVERYTHING);
-      expect(stderr).toMatch(/w-1: its address 10\.96\.0\.1 lies in serviceCidr.*HOST_ADDRESS_INVALID/);
+      expect(stderr).toMatch(/w-1: its address 10\.96\.0\.1 is inside serviceCidr.*HOST_ADDRESS_INVALID/);
       expect(exitCode).toBe(5);
       await expectUnharmed();
     });

@@ -49,7 +49,7 @@ describe('an install onto file systems that become full', () => {
       errors: [expect.stringMatching(/cp-1: could not deliver \S+ \S+: no space left in \/opt\/slipway.* \[DISK_FULL\]$/)],
       stderr,
     });
-    expect(stderr).toContain('next: make room on cp-1');
+    expect(stderr).toContain('next: free disk space on cp-1');
     expect(exitCode).toBe(1);
     expect(await lab.on('cp-1', 'ls -A /opt/slipway/.incoming; find /opt -name "*.slipway-new" -o -name new -o -name "*.old"')).toBe('');
     await roomy('/opt', '20G');
@@ -69,7 +69,7 @@ describe('an install onto file systems that become full', () => {
       errors: [expect.stringMatching(/cp-1.*no space left in \/var\/lib\/etcd\S* \[DISK_FULL\]$/)],
       stderr,
     });
-    expect(stderr).toContain('next: make room on cp-1');
+    expect(stderr).toContain('next: free disk space on cp-1');
     expect(exitCode).toBe(1);
     await roomy('/var/lib/etcd', '21G');
   });

@@ -128,7 +128,7 @@ describe('a six-line cluster file on three fresh hosts', () => {
   test('has a network without a flaw, tried with the ports that its daemons hold', async () => {
     const { stdout } = await lab.ok('verify', '--network');
     expect(stdout).toContain('tried: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld');
-    expect(stdout).toContain('6 of 6 ways between 3 hosts are free');
+    expect(stdout).toContain('6 of 6 paths between 3 hosts are open');
   });
 
   test('lets pods on different nodes talk by address, by Service name and by Service address; exec and logs work', async () => {

@@ -76,7 +76,7 @@ printf '[Match]\\nName=*\\n[Network]\\nDHCP=yes\\n' >/etc/systemd/network/zz-all
       'w-1 Debian GNU/Linux 12 (bookworm) True',
       'w-2 Debian GNU/Linux 13 (trixie) True',
     ]);
-    expect(traces['apply']).not.toContain('not part of the tests on real hosts');
+    expect(traces['apply']).not.toContain('not tested on real hosts');
   });
 
   test('and no password, passphrase or key was to be seen anywhere', async () => {

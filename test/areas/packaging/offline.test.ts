@@ -59,7 +59,7 @@ describe('hosts without a way out', () => {
 
   test('tell the machine that makes their bundle what they are', async () => {
     const { stdout } = await lab.ok('bundle', 'create');
-    const told = /hall\.bundle: (\d+) artefacts for (?:amd64|arm64), packages of debian-12, debian-13, \d+\.\d MB/;
+    const told = /hall\.bundle: (\d+) artifacts for (?:amd64|arm64), packages of debian-12, debian-13, \d+\.\d MB/;
     expect(stdout).toMatch(told);
     const { stdout: listed } = await inTheHall('bundle', 'verify', bundle, '-o', 'json');
     const { artifacts, members } = JSON.parse(listed) as { artifacts: { name: string; files: object }[]; members: { sha256: string }[] };
@@ -95,14 +95,17 @@ describe('hosts without a way out', () => {
       await file.read(byte, 0, 1, at);
       await file.write(Buffer.from([byte[0]! ^ 1]), 0, 1, at);
       await file.close();
-      expect(await refusal()).toEqual([3, expect.stringContaining('is not a whole bundle [ARTIFACT_BUNDLE_INVALID]')]);
+      expect(await refusal()).toEqual([3, expect.stringContaining('is not a complete bundle [ARTIFACT_BUNDLE_INVALID]')]);
       expect((await inTheHall('bundle', 'verify', bundle)).exitCode).toBe(3);
     });
 
     test('was cut short', async () => {
       await copyFile(good(), bundle);
       await truncate(bundle, (await stat(bundle)).size - 4096);
-      expect(await refusal()).toEqual([3, expect.stringMatching(/is not a whole bundle \[ARTIFACT_BUNDLE_INVALID\][^]*should have \d+/)]);
+      expect(await refusal()).toEqual([
+        3,
+        expect.stringMatching(/is not a complete bundle \[ARTIFACT_BUNDLE_INVALID\][^]*should have \d+/),
+      ]);
     });
 
     test('is for other processors', async () => {
@@ -117,7 +120,7 @@ describe('hosts without a way out', () => {
       const path = join(lab.directory, 'cluster.lock');
       const lock = await readFile(path, 'utf8');
       await writeFile(path, lock.replace(/(kubelet: )[0-9a-f]{8}/, '$100000000'));
-      expect(await refusal()).toEqual([5, expect.stringMatching(/kubelet .* is not what .*cluster\.lock says \[ARTIFACT_LOCK_MISMATCH\]/)]);
+      expect(await refusal()).toEqual([5, expect.stringMatching(/kubelet .* does not match .*cluster\.lock \[ARTIFACT_LOCK_MISMATCH\]/)]);
       await writeFile(path, lock);
     });
 
@@ -126,7 +129,7 @@ describe('hosts without a way out', () => {
       const path = join(lab.directory, 'cluster.lock');
       const lock = await readLock(path);
       await writeLock(path, { ...lock, artifacts: lock.artifacts.filter(({ name }) => !name.startsWith('packages-')) });
-      expect(await refusal()).toEqual([5, expect.stringMatching(/does not know packages-debian-12 .* \[ARTIFACT_NOT_LOCKED\]/)]);
+      expect(await refusal()).toEqual([5, expect.stringMatching(/has no entry for packages-debian-12 .* \[ARTIFACT_NOT_LOCKED\]/)]);
       await writeLock(path, lock);
     });
 
