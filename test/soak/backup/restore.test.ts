@@ -27,7 +27,7 @@ describe('a cluster that lost two of three control planes for good', () => {
   test('is not restored beside another member that is there', async () => {
     for (const host of ['cp-1', 'cp-3']) await lab.on(host, 'systemctl stop etcd');
     const { exitCode, stderr } = await lab.slipway('restore', '--from-member', 'cp-2', '--confirm', lab.name);
-    expect([exitCode, stderr]).toEqual([5, expect.stringContaining('cp-1 and cp-3: also there, and with data of etcd [RESTORE_OTHERS]')]);
+    expect([exitCode, stderr]).toEqual([5, expect.stringContaining('cp-1 and cp-3: also reachable, with etcd data [RESTORE_OTHERS]')]);
   });
 
   test('is restored from the one that is left, and verified', async () => {
@@ -95,7 +95,7 @@ describe('a cluster that lost two of three control planes for good', () => {
       const { exitCode, stderr } = await lab.slipway(...command.split(' '));
       expect([command, exitCode, stderr]).toEqual([command, 5, expect.stringContaining('on cp-2, and another on cp-1 [ETCD_SPLIT]')]);
     }
-    expect((await lab.slipway('verify')).stdout).toContain('there are two etcds');
+    expect((await lab.slipway('verify')).stdout).toContain('there are two etcd clusters');
     for (const host of lost) await lab.on(host, 'systemctl stop etcd');
     const server = (): Promise<string> => lab.on('cp-1', 'systemctl show -P InvocationID kube-apiserver');
     const ofTheOther = await server();

@@ -74,7 +74,7 @@ test.each([
     }
     // Which is what a load balancer of the user's looks at.
     await lab.on(host, untilNone('ss -Hltn sport = :6443', 180));
-    expect((await lab.ok('status')).stdout).toContain('is not well');
+    expect((await lab.ok('status')).stdout).toContain('is unhealthy');
     expect(await lab.on(host, 'systemctl show -P SubState kube-apiserver')).toBe('start-pre');
   } finally {
     await lab.on(host, mends);

@@ -30,7 +30,7 @@ describe('hosts with disks of their own', () => {
     expect(exitCode).toBe(5);
     expect(stderr).toContain('cp-1: the disk for /var/lib/etcd is not mounted');
     expect(stderr).toContain('w-1: the disk for /var/lib/kubelet is not mounted');
-    expect(stderr).toContain('w-2: /var/lib leads to /var/data/lib by a link');
+    expect(stderr).toContain('w-2: /var/lib is a symlink to /var/data/lib');
     await lab.everywhere('mount -a');
     await lab.ok('apply', '--yes', '--skip-check', 'directories');
   });

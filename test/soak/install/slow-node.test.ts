@@ -43,7 +43,7 @@ describe('a node that needs minutes for a pod, and has no complaint', () => {
     const runs = 'crictl ps -q --label io.kubernetes.pod.name=echo-0 | grep -q .';
     await holdUp('cp-1', COMING_UP + 60, `while ${runs}; do sleep 0.1; done; until ${runs}; do sleep 0.1; done`);
     const said = await run('privileged');
-    expect(said).toContain('and nowhere else: started on cp-1');
+    expect(said).toContain('only in namespaces that allow them: started on cp-1');
     expect(await lab.on('cp-1', 'systemctl is-active slow || :')).toBe('inactive');
   });
 });

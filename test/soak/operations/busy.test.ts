@@ -29,7 +29,7 @@ describe('a cluster that has been in use', () => {
 
   test('is not broken because a node is full', async () => {
     for (let n = 0; n < MAX_PODS; n++) await run(`filler-${n}`);
-    expect((await lab.ok('verify')).stdout).toContain('as many pods as its kubelet takes');
+    expect((await lab.ok('verify')).stdout).toContain('the node is at its pod limit');
     await lab.kubectl('delete pods --all --now');
   });
 

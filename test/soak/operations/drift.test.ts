@@ -44,7 +44,7 @@ test('a label and a taint that have left the cluster file while the API was down
   await lab.ok('apply', '--yes');
   await writeFile(file, text);
   await lab.on('cp-1', 'systemctl stop kube-apiserver');
-  expect((await lab.ok('apply', '--yes')).stderr).toContain('no API server answers');
+  expect((await lab.ok('apply', '--yes')).stderr).toContain('no API server responds');
   await lab.ok('apply', '--yes');
   expect(await lab.kubectl("get node w-1 -o jsonpath='{.metadata.labels}{.spec.taints}'")).not.toContain('slow');
 });
@@ -100,9 +100,9 @@ test('a pod that runs twice, since the files of containerd were deleted, is name
   await lab.on('w-1', 'systemctl stop kubelet containerd; rm -rf /var/lib/containerd/*');
   await lab.ok('repair', '--yes');
   const { stdout } = await lab.ok('verify');
-  expect(stdout).toMatch(/w-1: containerd has forgotten containers .*default\/twice/);
+  expect(stdout).toMatch(/w-1: containerd has lost track of running containers, .*default\/twice/);
   await lab.kubectl('delete pods -A --field-selector spec.nodeName=w-1');
-  expect((await lab.ok('verify')).stdout).not.toContain('has forgotten');
+  expect((await lab.ok('verify')).stdout).not.toContain('has lost track');
 });
 
 test.each(ROUNDS)('every file, link and directory of a control plane and a worker is mended: %s', (_, hands) => mended(lab, hands));

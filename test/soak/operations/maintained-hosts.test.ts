@@ -59,7 +59,7 @@ describe('nodes whose systems are looked after', () => {
 
   test('have a containerd again after a package has taken it for its own, and are warned of that', async () => {
     await lab.on('w-1', `apt-get -qq update && ${APT} -o Dpkg::Options::=--force-confold containerd >/dev/null`);
-    expect((await lab.ok('plan')).stderr).toContain('a package has brought another containerd');
+    expect((await lab.ok('plan')).stderr).toContain('a package installed another containerd');
     await lab.on('w-1', 'DEBIAN_FRONTEND=noninteractive apt-get -qq purge -y containerd runc >/dev/null');
     expect(await lab.on('w-1', 'systemctl is-active containerd || :')).toBe('inactive');
     await lab.ok('repair', '--yes');

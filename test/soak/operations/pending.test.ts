@@ -48,7 +48,7 @@ describe('while the cluster file has another network, and a host that has not jo
     const { stderr } = await lab.ok('join', 'w-1', '--yes');
     expect(stderr).toContain('Every node can reach the API: 127.0.0.1:6444');
     expect(await lab.on('w-1', 'cat /sys/class/net/flannel.1/mtu; pgrep -ax kube-proxy')).toMatch(/^1450\n.*--proxy-mode=iptables/);
-    expect((await lab.ok('status')).stdout).toContain(' is well');
+    expect((await lab.ok('status')).stdout).toContain(' is healthy');
   });
 
   test('a control plane leaves, and firewalls go on letting in the tunnel and the DNS cache', async () => {

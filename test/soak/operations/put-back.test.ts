@@ -32,7 +32,7 @@ describe('a setting with which all units come up, and the API never hears of the
     const { exitCode, stderr } = await lab.slipway('apply', '--yes', '--limit', 'w-1,w-2');
     expect([exitCode, stderr]).toEqual([
       1,
-      expect.stringMatching(/w-1: could not wait .*; what ran before was put back, and serves again/),
+      expect.stringMatching(/w-1: could not wait .*; the change was rolled back, and the component is healthy again/),
     ]);
     expect(stderr).toContain('kubelet.service runs, and has not told the API of its node since it was started');
     expect(stderr).toMatch(/\| +E\d{4} .*nobody/);
@@ -52,7 +52,11 @@ describe('a setting with which all units come up, and the API never hears of the
 });
 
 /** Applies the cluster file with these settings of components, which fails, and takes them out of it again. Returns what was said. */
-async function failedWith(lab: TestLab, components: string, end = 'what ran before was put back, and serves again'): Promise<string> {
+async function failedWith(
+  lab: TestLab,
+  components: string,
+  end = 'the change was rolled back, and the component is healthy again',
+): Promise<string> {
   const file = join(lab.directory, 'cluster.yaml');
   const text = await readFile(file, 'utf8');
   await appendFile(file, `  components: { ${components} }\n  rollout: { timeoutSeconds: 45 }\n`);
@@ -101,7 +105,7 @@ describe('a setting with which a daemon calls itself healthy, and does no work',
     const said = await failedWith(
       lab,
       'kubelet: { args: { resolv-conf: /no/such } }',
-      'the files are as before, and systemd starts nothing',
+      'the files were rolled back, but systemd cannot start from them',
     );
     expect(said).toContain('Unit kubelet.service not found');
     await lab.ok('apply', '--yes');

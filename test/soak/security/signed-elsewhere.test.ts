@@ -46,7 +46,7 @@ test('a control plane that is added when the rotation of such an authority has j
   const rotate = ['certs', 'rotate-ca', 'kubernetes', '--yes'];
   expect(await killedAt(lab, rotate, whenDone(sharedStep))).toBe('SIGKILL');
   await writeFile(file, text);
-  expect((await lab.slipway('join', 'cp-2', '--yes')).stderr).toContain('slipway certs rotate-ca kubernetes goes on');
+  expect((await lab.slipway('join', 'cp-2', '--yes')).stderr).toContain('slipway certs rotate-ca kubernetes resumes the rotation');
 
   const served = await lab.on('cp-1', `sha256sum ${PKI}/*apiserver*.crt`);
   const { stdout, stderr } = await lab.ok(...rotate, '--quiet', '-o', 'json');

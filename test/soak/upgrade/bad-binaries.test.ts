@@ -61,7 +61,7 @@ describe('an upgrade to a program that does not do its work puts the one before 
     const before = await runs('cp-1', name);
     await spoil(lab, program, script);
     const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes').finally(() => mend(lab, program));
-    expect([exitCode, stderr]).toEqual([1, expect.stringContaining('what ran before was put back, and serves again')]);
+    expect([exitCode, stderr]).toEqual([1, expect.stringContaining('the change was rolled back, and the component is healthy again')]);
     expect(stderr).toMatch(script === EXITS ? /\| +Error: cannot start in this test/ : /^ +\| \S/m);
     expect(await runs('cp-1', name)).toBe(before);
     await isWell();
@@ -88,7 +88,7 @@ describe('a change after which the runtime or the network of a node does not wor
     const before = await runs('cp-1', name);
     await writeFile(file, `${text}  components: ${JSON.stringify({ [name]: { args } })}\n`);
     const { exitCode, stderr } = await lab.slipway('apply', '--yes').finally(() => writeFile(file, text));
-    expect([exitCode, stderr]).toEqual([1, expect.stringContaining('what ran before was put back, and serves again')]);
+    expect([exitCode, stderr]).toEqual([1, expect.stringContaining('the change was rolled back, and the component is healthy again')]);
     expect(await runs('cp-1', name)).toBe(before);
     await isWell();
   });

@@ -61,6 +61,6 @@ describe('a cluster with much switched on', () => {
   test.each(Object.keys(verbs))('is well, and as its file says, after %s', async (verb) => {
     await verbs[verb]!();
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
-    expect((await lab.ok('status')).stdout).toContain(' is well');
+    expect((await lab.ok('status')).stdout).toContain(' is healthy');
   });
 });
