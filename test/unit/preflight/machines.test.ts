@@ -49,14 +49,14 @@ describe('operating system', () => {
 
   test('one that is known but not proven is warned about', () => {
     expect(findings({ facts: { 'w-1': system('ubuntu', '24.04', 'Ubuntu 24.04.3 LTS', ['debian']) } })).toEqual([
-      'warning operating-system [w-1] Ubuntu 24.04.3 LTS is known, but not part of the tests on real hosts -> Try it with a host that you can spare first, and report what you see.',
+      'warning operating-system [w-1] Ubuntu 24.04.3 LTS is recognized, but not tested on real hosts -> Try it with a host that you can spare first, and report what you see.',
     ]);
   });
 });
 
 test('other processors are refused', () => {
   expect(findings({ facts: { 'w-1': change({ arch: 'arm' }) } })).toEqual([
-    'error architecture [w-1] its system is for the processor architecture arm -> There are binaries for amd64 and arm64 only; on a 64-bit processor install a 64-bit system.',
+    'error architecture [w-1] its operating system is built for the arm architecture -> There are binaries for amd64 and arm64 only; on a 64-bit CPU, install a 64-bit operating system.',
   ]);
   expect(findings({ facts: { 'w-1': change({ arch: 'arm64' }) } })).toEqual([]);
 });
@@ -90,15 +90,15 @@ describe('hostname', () => {
     ['localhost.localdomain', 'its hostname is localhost.localdomain -> Give it a name of its own: hostnamectl set-hostname NAME.'],
     [
       'web_1',
-      'its hostname web_1 cannot be a node name -> A node name has at most 63 lower case letters, digits, dots and dashes, starts and ends with a letter or digit, and is no address: hostnamectl set-hostname NAME.',
+      'its hostname web_1 cannot be a node name -> A node name has at most 63 lower case letters, digits, dots and dashes, starts and ends with a letter or digit, and is not an IP address: hostnamectl set-hostname NAME.',
     ],
     [
       '10.1.2.3',
-      'its hostname 10.1.2.3 cannot be a node name -> A node name has at most 63 lower case letters, digits, dots and dashes, starts and ends with a letter or digit, and is no address: hostnamectl set-hostname NAME.',
+      'its hostname 10.1.2.3 cannot be a node name -> A node name has at most 63 lower case letters, digits, dots and dashes, starts and ends with a letter or digit, and is not an IP address: hostnamectl set-hostname NAME.',
     ],
     [
       '',
-      'its hostname is empty -> A node name has at most 63 lower case letters, digits, dots and dashes, starts and ends with a letter or digit, and is no address: hostnamectl set-hostname NAME.',
+      'its hostname is empty -> A node name has at most 63 lower case letters, digits, dots and dashes, starts and ends with a letter or digit, and is not an IP address: hostnamectl set-hostname NAME.',
     ],
   ])('of a host without a name in the file must be usable: %p', (hostname, text) => {
     const cluster = clusterOf();
@@ -169,7 +169,7 @@ describe('identity', () => {
 describe('clock', () => {
   const skewed = (ms: number) => change({ clock: { host: 1_795_000_000_000 + ms, operator: 1_795_000_000_000 } });
   const hint =
-    'Run a time service there: timedatectl set-ntp true (systemd-timesyncd or chrony), then timedatectl to see whether it is synchronised.';
+    'Run a time service there: timedatectl set-ntp true (systemd-timesyncd or chrony), then timedatectl to see whether it is synchronized.';
 
   test('two seconds are tolerated, more is warned about, more than thirty are refused', () => {
     expect(findings({ facts: { 'w-1': skewed(2000) } })).toEqual([]);
@@ -226,17 +226,17 @@ describe('disks', () => {
       disks: facts.disks.map((one) => ({ ...one, free, total: 10 * GiB })),
     });
     expect(findings({ facts: { 'w-1': all(3 * GiB) } })).toEqual([
-      'error disk-space [w-1] 3 GiB free for /opt, /var/lib, /var/lib/containerd and /var/lib/kubelet; 3.5 GiB are the least -> Free some space, enlarge the file system, or mount another one there.',
+      'error disk-space [w-1] 3 GiB free for /opt, /var/lib, /var/lib/containerd and /var/lib/kubelet; 3.5 GiB required -> Free some space, enlarge the file system, or mount another one there.',
     ]);
     expect(findings({ facts: { 'w-1': all(5 * GiB) } })).toEqual([
-      'warning disk-space [w-1] 5 GiB free for /opt, /var/lib, /var/lib/containerd and /var/lib/kubelet; 17 GiB are better -> Free some space, enlarge the file system, or mount another one there.',
+      'warning disk-space [w-1] 5 GiB free for /opt, /var/lib, /var/lib/containerd and /var/lib/kubelet; 17 GiB recommended -> Free some space, enlarge the file system, or mount another one there.',
     ]);
   });
 
   test('etcd’s directory counts on its members only', () => {
     const own = disk('/var/lib/etcd', { free: 0.25 * GiB, total: GiB });
     expect(findings({ facts: { 'cp-1': own, 'w-1': own } })).toEqual([
-      'error disk-space [cp-1] 256 MiB free for /var/lib/etcd; 512 MiB are the least -> Free some space, enlarge the file system, or mount another one there.',
+      'error disk-space [cp-1] 256 MiB free for /var/lib/etcd; 512 MiB required -> Free some space, enlarge the file system, or mount another one there.',
     ]);
   });
 
@@ -256,7 +256,7 @@ describe('disks', () => {
         },
       }),
     ).toEqual([
-      'error disk-space [cp-1] /var/lib/containerd lies on overlay, on which containers cannot be stacked -> Mount a file system of another type there, such as ext4 or xfs.',
+      'error disk-space [cp-1] /var/lib/containerd is on overlay, which cannot hold container overlay file systems -> Mount a file system of another type there, such as ext4 or xfs.',
       'error disk-space [w-1] /opt is mounted noexec, so no program can run from there -> Remove noexec from the options in /etc/fstab, then mount -o remount,exec the file system.',
       'error disk-space [w-2] /var/lib/kubelet cannot be written: the file system is mounted read-only -> Look in dmesg for the cause, then mount -o remount,rw, or mount a writable file system there.',
     ]);
@@ -291,7 +291,7 @@ test('swap is refused, with the way to keep it off', () => {
     'error swap [w-2] swap is on: /dev/zram0 (512 MiB) -> Run swapoff -a, and systemctl disable zramswap.service.',
   ]);
   expect(findings({ facts: { 'w-1': change({ boot }) } })).toEqual([
-    'warning swap [w-1] zramswap.service makes swap again at the next boot, and the kubelet will not start then -> Run systemctl disable zramswap.service.',
+    'warning swap [w-1] zramswap.service re-enables swap at the next boot, and the kubelet will not start then -> Run systemctl disable zramswap.service.',
   ]);
 });
 
@@ -335,7 +335,7 @@ describe('kernel', () => {
 
   test('what every node needs', () => {
     expect(findings({ facts: { 'w-1': kernelFeatures({ overlay: false, bridgeNetfilter: false }) } })).toEqual([
-      `error kernel [w-1] the kernel has no overlay file system, on which containers stand -> ${load('overlay')}`,
+      `error kernel [w-1] the kernel has no overlay file system, which containers require -> ${load('overlay')}`,
       `error kernel [w-1] the kernel has no br_netfilter, without which Services fail between pods of one node -> ${load('br_netfilter')}`,
     ]);
   });
@@ -364,7 +364,7 @@ describe('kernel', () => {
     [
       'proxy: { mode: nftables }',
       { nftables: false },
-      'the kernel is not fit for network.proxy.mode: nftables, which needs nf_tables of Linux 5.13 or newer -> Choose mode: iptables, or upgrade the kernel.',
+      'the kernel does not support network.proxy.mode: nftables, which needs nf_tables of Linux 5.13 or newer -> Choose mode: iptables, or upgrade the kernel.',
     ],
   ] as const)('what is asked for by %s', (network, missing, text) => {
     expect(findings({ cluster: clusterOf(`  network: { ${network} }`), facts: { 'w-1': kernelFeatures(missing) } })).toEqual([
@@ -406,14 +406,14 @@ describe('kernel', () => {
 test('inotify: a container cannot raise the limit that it shares', () => {
   const container = (facts: Parameters<ReturnType<typeof change>>[0]) => ({ ...facts, container: 'lxc' });
   expect(findings({ facts: { 'w-1': container, 'w-2': kernelFeatures({ inotifyInstances: 64 }) } })).toEqual([
-    'warning inotify [w-1] fs.inotify.max_user_instances is 128: kubelets then fail with "too many open files" -> Run sysctl -w fs.inotify.max_user_instances=8192 on the machine that carries this container, and write it to /etc/sysctl.d/ there.',
+    'warning inotify [w-1] fs.inotify.max_user_instances is 128: kubelets then fail with "too many open files" -> Run sysctl -w fs.inotify.max_user_instances=8192 on the container’s host, and write it to /etc/sysctl.d/ there.',
     'warning inotify [w-2] fs.inotify.max_user_instances is 64: kubelets then fail with "too many open files" -> Run sysctl -w fs.inotify.max_user_instances=8192, and write it to /etc/sysctl.d/ there.',
   ]);
 });
 
 test('SELinux that enforces is refused, and permissive is fine', () => {
   expect(findings({ facts: { 'w-1': change({ selinux: 'enforcing' }), 'w-2': change({ selinux: 'permissive' }) } })).toEqual([
-    'error selinux [w-1] SELinux is enforcing, and its policy keeps HAProxy from the ports of the API -> Make it permissive (setenforce 0, and SELINUX=permissive in /etc/selinux/config). With a policy of your own: --skip-check selinux; ausearch -m avc -ts recent shows what it denies.',
+    'error selinux [w-1] SELinux is enforcing, and its policy blocks HAProxy from the API ports -> Make it permissive (setenforce 0, and SELINUX=permissive in /etc/selinux/config). With a policy of your own: --skip-check selinux; ausearch -m avc -ts recent shows what it denies.',
   ]);
 });
 

@@ -50,7 +50,7 @@ describe('ports', () => {
 
   test('a holder without a name is said to have none; the kernel’s UDP sockets are flannel’s own', () => {
     expect(findings({ facts: { 'w-1': listening(10250, '') } })).toEqual([
-      "error ports [w-1] tcp port 10250, which kubelet needs, is taken by a process that could not be named -> Stop it or move it to another port; ss -lnpt 'sport = :10250' shows it.",
+      "error ports [w-1] tcp port 10250, which kubelet needs, is taken by an unidentified process -> Stop it or move it to another port; ss -lnpt 'sport = :10250' shows it.",
     ]);
     expect(findings({ facts: { 'w-1': listening(8472, '', 'udp') } })).toEqual([]);
     expect(findings({ facts: { 'w-1': listening(8472, 'vxlan-agent', 'udp') } })).toHaveLength(1);
@@ -93,8 +93,8 @@ describe('leftovers', () => {
   test('what has no clear origin is refused where we have never been', () => {
     const unclear: Change = traces(['kubernetes', '/var/lib/etcd/member'], ['cni', '/etc/cni/net.d/10-bridge.conf']);
     expect(findings({ facts: { 'w-1': unclear } })).toEqual([
-      'error leftovers [w-1] a Kubernetes of unknown origin was there: /var/lib/etcd/member -> If nothing of it is needed any more, remove these paths. Files that flags of yours name belong outside of /etc/kubernetes.',
-      'error leftovers [w-1] a network configuration of somebody else is there: /etc/cni/net.d/10-bridge.conf -> Remove the file if nothing uses it: the container runtime takes the first configuration it finds.',
+      'error leftovers [w-1] files from an unknown Kubernetes installation exist: /var/lib/etcd/member -> If they are no longer needed, remove these paths. Keep files referenced by custom flags outside /etc/kubernetes.',
+      'error leftovers [w-1] another CNI configuration exists: /etc/cni/net.d/10-bridge.conf -> Remove the file if nothing uses it: the container runtime takes the first configuration it finds.',
     ]);
     expect(findings({ facts: { 'w-1': all(unclear, ours) } })).toEqual([]);
   });
@@ -139,8 +139,8 @@ describe('leftovers', () => {
         },
       }),
     ).toEqual([
-      'error leftovers [w-1] units or drop-ins with names of ours are there: /usr/lib/systemd/system/kubelet.service and /usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf -> Stop them and remove them, with the package that brought them (dpkg -S or rpm -qf tells which).',
-      "warning leftovers [w-2] a containerd of somebody else (docker's) is there: /usr/lib/systemd/system/containerd.service -> It is left alone: ours runs beside it, as slipway-containerd.service, with a socket and directories of its own.",
+      'error leftovers [w-1] existing units or drop-ins use the names of Slipway’s units: /usr/lib/systemd/system/kubelet.service and /usr/lib/systemd/system/kubelet.service.d/10-kubeadm.conf -> Stop them and remove them, with the package that installed them (dpkg -S or rpm -qf shows which).',
+      "warning leftovers [w-2] another containerd (docker's) is installed: /usr/lib/systemd/system/containerd.service -> It is left alone: Slipway’s containerd runs alongside it as slipway-containerd.service, with its own socket and directories.",
     ]);
   });
 });
@@ -157,16 +157,16 @@ describe('pod and Service networks', () => {
         },
       }),
     ).toEqual([
-      `error networks [w-1] its own address 10.244.7.1 (docker0) lies in network.podCidr 10.244.0.0/16 -> ${hint('network.podCidr')}`,
-      `error networks [w-2] its name server 10.96.0.10 lies in network.serviceCidr 10.96.0.0/16 -> ${hint('network.serviceCidr')}`,
+      `error networks [w-1] its own address 10.244.7.1 (docker0) is inside network.podCidr 10.244.0.0/16 -> ${hint('network.podCidr')}`,
+      `error networks [w-2] its name server 10.96.0.10 is inside network.serviceCidr 10.96.0.0/16 -> ${hint('network.serviceCidr')}`,
     ]);
   });
 
   test('a route into them is refused; one that covers them costs what lives behind it', () => {
     expect(findings({ facts: { 'w-1': route('10.244.9.0/24', 'tun0'), 'w-2': route('10.0.0.0/8', 'wg0') } })).toEqual([
-      `error networks [w-1] its route to 10.244.9.0/24 (tun0) lies in network.podCidr 10.244.0.0/16 -> ${hint('network.podCidr')}`,
-      `warning networks [w-2] its route to 10.0.0.0/8 (wg0) covers network.podCidr 10.244.0.0/16: hosts that live there cannot be reached from this cluster -> If there are such hosts, choose another network.podCidr in the cluster file; it cannot be changed later.`,
-      `warning networks [w-2] its route to 10.0.0.0/8 (wg0) covers network.serviceCidr 10.96.0.0/16: hosts that live there cannot be reached from this cluster -> If there are such hosts, choose another network.serviceCidr in the cluster file; it cannot be changed later.`,
+      `error networks [w-1] its route to 10.244.9.0/24 (tun0) is inside network.podCidr 10.244.0.0/16 -> ${hint('network.podCidr')}`,
+      `warning networks [w-2] its route to 10.0.0.0/8 (wg0) covers network.podCidr 10.244.0.0/16: hosts in that range cannot be reached from this cluster -> If there are such hosts, choose another network.podCidr in the cluster file; it cannot be changed later.`,
+      `warning networks [w-2] its route to 10.0.0.0/8 (wg0) covers network.serviceCidr 10.96.0.0/16: hosts in that range cannot be reached from this cluster -> If there are such hosts, choose another network.serviceCidr in the cluster file; it cannot be changed later.`,
     ]);
   });
 
@@ -213,17 +213,17 @@ describe('node network', () => {
     return { ...cluster, hosts: cluster.hosts.map((host) => ({ ...host, ...changes[host.name] })) };
   };
 
-  test('an address that is translated on the way is refused', () => {
+  test('an address that is behind NAT is refused', () => {
     const cluster = hosts({ 'w-1': { address: '203.0.113.9' } });
     const lines = findings({ cluster }).filter((line) => line.startsWith('error'));
     expect(lines).toEqual([
-      'error node-network [w-1] its private address 203.0.113.9 is on none of its interfaces (it may be translated on the way) -> Set privateAddress in the cluster file to one of its own: 10.0.0.21.',
+      'error node-network [w-1] its private address 203.0.113.9 is on none of its interfaces (it may be behind NAT) -> Set privateAddress in the cluster file to one of its own: 10.0.0.21.',
     ]);
   });
 
   test('IPv6 is refused with the reason', () => {
     expect(findings({ cluster: hosts({ 'w-1': { privateAddress: 'fd00::21' } }) }).filter((line) => line.includes('[w-1]'))).toEqual([
-      'error node-network [w-1] its private address fd00::21 is no IPv4 address; IPv6 clusters are not supported yet -> Set privateAddress in the cluster file to one of its own: 10.0.0.21.',
+      'error node-network [w-1] its private address fd00::21 is not an IPv4 address; IPv6 clusters are not supported yet -> Set privateAddress in the cluster file to one of its own: 10.0.0.21.',
     ]);
   });
 
@@ -303,10 +303,10 @@ describe('resolver', () => {
   test('none at all leaves the cluster’s own names, on one node nothing but CoreDNS', () => {
     const hint = 'Where there is one, add a line such as nameserver 192.0.2.53.';
     expect(findings({ facts: { 'cp-1': servers(), 'w-1': servers(), 'w-2': servers() } })).toEqual([
-      `warning resolver [cp-1 w-1 w-2] /etc/resolv.conf names no name server: pods will resolve names of the cluster only -> ${hint}`,
+      `warning resolver [cp-1 w-1 w-2] /etc/resolv.conf lists no name server: pods will resolve only cluster names -> ${hint}`,
     ]);
     expect(findings({ facts: { 'w-1': servers() } })).toEqual([
-      `warning resolver [w-1] /etc/resolv.conf names no name server, though other nodes have one: slipway apply keeps CoreDNS away from there -> ${hint}`,
+      `warning resolver [w-1] /etc/resolv.conf lists no name server, though other nodes have one: slipway apply keeps CoreDNS off this node -> ${hint}`,
     ]);
   });
 
@@ -323,7 +323,7 @@ describe('resolver', () => {
 
   test('only loopback ones would make CoreDNS ask itself', () => {
     const line =
-      '[w-1] /etc/resolv.conf names only 127.0.0.1 and ::1, which inside a pod is the pod itself -> Add a name server that can be reached from elsewhere to /etc/resolv.conf: the one that the local resolver asks.';
+      '[w-1] /etc/resolv.conf names only 127.0.0.1 and ::1, which inside a pod is the pod itself -> Add a name server that can be reached from elsewhere to /etc/resolv.conf: the upstream server of the local resolver.';
     expect(findings({ facts: { 'w-1': servers('127.0.0.1', '::1') } })).toEqual([`error resolver ${line}`]);
     expect(findings({ cluster: clusterOf('  addons: { coredns: false }'), facts: { 'w-1': servers('127.0.0.1', '::1') } })).toEqual([
       `warning resolver ${line}`,
@@ -343,9 +343,9 @@ describe('firewall', () => {
 
   test('firewalld and ufw are announced, with what happens to them', () => {
     const hint =
-      'It stays on: the plan has it let in 10.0.0.0/24 on 10250/tcp and 8472/udp; pods (10.244.0.0/16) on 10250/tcp, in its own language, and reset removes that.';
+      'It stays on: the plan adds native rules that allow 10.0.0.0/24 on 10250/tcp and 8472/udp; pods (10.244.0.0/16) on 10250/tcp, and reset removes them.';
     expect(findings({ facts: { 'w-1': firewall({ firewalld: true }), 'w-2': firewall({ ufw: true, nftablesService: true }) } })).toEqual([
-      `warning firewall [w-1] firewalld is active -> ${hint} firewalld is reloaded for it and forgets what was set without --permanent, a port of SSH too: keep that first, with firewall-cmd --runtime-to-permanent.`,
+      `warning firewall [w-1] firewalld is active -> ${hint} This reloads firewalld, which discards rules set without --permanent, including any for SSH: save them first with firewall-cmd --runtime-to-permanent.`,
       `warning firewall [w-2] ufw is active -> ${hint}`,
     ]);
   });
@@ -369,9 +369,9 @@ describe('firewall', () => {
       ],
     });
     expect(findings({ facts: { 'w-1': own } })).toEqual([
-      'warning firewall [w-1] nftables drops forwarded packets by default (chain inet filter forward) -> They stay: the plan has them let in 10.0.0.0/24 on 10250/tcp and 8472/udp; pods (10.244.0.0/16) on 10250/tcp, by rules that are marked "slipway", and reset removes these.',
-      'warning firewall [w-1] nftables drops incoming packets by default (chain inet filter input) -> They stay: the plan has them let in 10.0.0.0/24 on 10250/tcp and 8472/udp; pods (10.244.0.0/16) on 10250/tcp, by rules that are marked "slipway", and reset removes these.',
-      'warning firewall [w-1] nftables.service is enabled: every reload of it flushes all rules, those of kube-proxy and flannel too -> The plan has them put back after each start and reload of it. Better still, let /etc/nftables.conf flush only tables of its own.',
+      'warning firewall [w-1] nftables drops forwarded packets by default (chain inet filter forward) -> The chain stays: the plan adds rules marked "slipway" that allow 10.0.0.0/24 on 10250/tcp and 8472/udp; pods (10.244.0.0/16) on 10250/tcp, and reset removes them.',
+      'warning firewall [w-1] nftables drops incoming packets by default (chain inet filter input) -> The chain stays: the plan adds rules marked "slipway" that allow 10.0.0.0/24 on 10250/tcp and 8472/udp; pods (10.244.0.0/16) on 10250/tcp, and reset removes them.',
+      'warning firewall [w-1] nftables.service is enabled: every reload of it flushes all rules, those of kube-proxy and flannel too -> The plan restores them after each start and reload of the service. Preferably, make /etc/nftables.conf flush only its own tables.',
     ]);
   });
 });

@@ -18,7 +18,7 @@ describe('preflightError', () => {
       ['w-1', 'w-2'],
     )!;
     expect([refusal.message, refusal.code, refusal.category]).toEqual([
-      '3 things stand in the way; nothing was changed',
+      '3 preflight errors; nothing was changed',
       'PREFLIGHT_FAILED',
       'refused',
     ]);
@@ -27,7 +27,7 @@ describe('preflightError', () => {
       ['w-1 and w-2: they are full', 'PREFLIGHT_DISK_SPACE', {}, 'Free some.'],
       ['all is full', 'PREFLIGHT_DISK_SPACE', {}, 'Free some.'],
     ]);
-    expect(preflightError([error([], 'x')], [])!.message).toBe('one thing stands in the way; nothing was changed');
+    expect(preflightError([error([], 'x')], [])!.message).toBe('one preflight error; nothing was changed');
   });
 
   test('what is true of all workers does not begin with their names, nor as a warning', () => {

@@ -54,7 +54,7 @@ describe('units', () => {
       ok: 'fail',
       message: 'w-1: kubelet.service is inactive',
       evidence: 'w-1 kubelet.service:\n  2026-11-21T08:35:03+0000 Stopped kubelet.service - Kubernetes kubelet.',
-      hint: expect.stringContaining('somebody stopped it'),
+      hint: expect.stringContaining('it was stopped manually'),
     });
   });
 
@@ -64,7 +64,7 @@ describe('units', () => {
     const log =
       '@log kubelet.service\n2026-11-21T08:35:03+0000 w-1 kubelet[7]: E1121 08:35:03.0 7 run.go:72] "command failed" err="listen tcp :10250: bind: address already in use"';
     expect(ask('units', { printed: { 'w-1': printed(change, log) } })).toMatchObject({
-      message: 'w-1: kubelet.service ends again and again (9 restarts)',
+      message: 'w-1: kubelet.service keeps restarting (9 restarts)',
       evidence: expect.stringContaining('address already in use'),
       hint: expect.stringContaining('another process has the port'),
     });
@@ -161,7 +161,7 @@ describe('nodes', () => {
   });
 
   test('lead from a stranger to the command that refuses its kubelet', () => {
-    expect(asked([...fine, 'version x v1.37.3\nready x True'].join('\n')).hint).toMatch(/^write it to the file again.*remove x .*--dead/);
+    expect(asked([...fine, 'version x v1.37.3\nready x True'].join('\n')).hint).toMatch(/^add it to the file again.*remove x .*--dead/);
   });
 
   test('are not judged when no API server tells about them', () => {
@@ -213,7 +213,7 @@ describe('the forwarding chain', () => {
       good.replace('-A FORWARD -m comment', '-A FORWARD -i eth0 -j DROP\n-A FORWARD -m comment'),
       /drops packets before the chain/,
     ],
-    ['cannot be seen', 'sh: iptables: not found', /does not tell the rules/],
+    ['cannot be seen', 'sh: iptables: not found', /cannot list the FORWARD rules/],
   ])('fails where it %s', (_, rules, message) => {
     const result = judged(rules);
     expect(result.ok).toBe('fail');
@@ -288,7 +288,7 @@ describe('flannel', () => {
       [
         'that of another backend goes before it',
         tunnelled(view(1, [[0, '10.0.0.11']])),
-        `the route to the pods of cp-1 (10.244.0.0/24) is not that of ${backend}`,
+        `the route to the pods of cp-1 (10.244.0.0/24) is not a ${backend} route`,
       ],
     ])('fails when %s', (_, text, message) => {
       expect(ask('flannel', { cluster, printed: { ...printed, 'w-1': text } })).toMatchObject({ ok: 'fail', message: `w-1: ${message}` });
@@ -403,7 +403,7 @@ describe('names and Services', () => {
 
   test.each([
     ['lookup of echo.a.b at 10.96.0.10: no answer within 3 s', /cannot resolve the names/],
-    ['lookup of echo.a.b at 10.96.0.10: NXDOMAIN', /CoreDNS answers, but does not know a Service/],
+    ['lookup of echo.a.b at 10.96.0.10: NXDOMAIN', /CoreDNS answers, but does not know a newly created Service/],
     ['no answer within 7 s', /resolve the name of a Service, but do not reach it/],
   ])('"%s" is told apart', (answer, message) => {
     expect(ask('dns', { trial: dnsFails(answer) }).message).toMatch(message);
@@ -413,7 +413,7 @@ describe('names and Services', () => {
     const trial = trialOf({ broken: ({ from, kind }) => (kind === 'search' && from !== 'cp-1' ? 'corp.test=192.0.2.1' : undefined) });
     expect(ask('dns', { trial })).toMatchObject({
       ok: 'warn',
-      message: 'w-1 and w-2: every name below corp.test leads to 192.0.2.1, and pods look there first for names outside of the cluster',
+      message: 'w-1 and w-2: every name under corp.test resolves to 192.0.2.1, and pods search that domain first for external names',
       hint: expect.stringContaining('/etc/resolv.conf'),
     });
   });
@@ -480,9 +480,9 @@ describe('certificates', () => {
   }
 
   test.each([
-    [364, 'pass', '1 certificate, the first ends in 364 days'],
-    [29, 'warn', 'w-1: the certificate kube-proxy ends in 29 days'],
-    [-1, 'fail', 'w-1: the certificate kube-proxy has expired on 2026-11-20'],
+    [364, 'pass', '1 certificate, the first expires in 364 days'],
+    [29, 'warn', 'w-1: the certificate kube-proxy expires in 29 days'],
+    [-1, 'fail', 'w-1: the certificate kube-proxy expired on 2026-11-20'],
   ])('with %i days left on its host, whatever was issued since: %s', async (days, ok, message) => {
     expect(ask('certificates', await holding(days))).toMatchObject({ ok, message });
   });
@@ -534,14 +534,18 @@ describe('leaders', () => {
   });
 
   test.each([
-    ['is stale', lease('cp-1_0c6e3a3e-0a1c-4b8e-9d57-0a0a0a0a0a0a', 48), /no kube-scheduler leads: cp-1 renewed its lease 48 s ago/],
-    ['is that of a process that has ended', lease('cp-1_0c6e3a3e-0a1c-4b8e-9d57-0a0a0a0a0a0a', '6 lost'), /cp-1 renewed its lease 6 s ago/],
-    ['was given back', lease('', 48), /gave its lease back/],
     [
-      'never was',
-      'HTTP 200\nok\n@lease - Error from server (NotFound): leases "kube-scheduler" not found',
-      /nobody has ever taken its lease/,
+      'is stale',
+      lease('cp-1_0c6e3a3e-0a1c-4b8e-9d57-0a0a0a0a0a0a', 48),
+      /kube-scheduler has no leader: cp-1 last renewed its lease 48 s ago/,
     ],
+    [
+      'is that of a process that has ended',
+      lease('cp-1_0c6e3a3e-0a1c-4b8e-9d57-0a0a0a0a0a0a', '6 lost'),
+      /cp-1 last renewed its lease 6 s ago/,
+    ],
+    ['was given back', lease('', 48), /released its lease/],
+    ['never was', 'HTTP 200\nok\n@lease - Error from server (NotFound): leases "kube-scheduler" not found', /its lease was never acquired/],
   ])('fail when the lease %s', (_, text, message) => {
     expect(ask('scheduler', { printed: { 'cp-1': text } }).message).toMatch(message);
   });
@@ -589,7 +593,7 @@ describe('etcd', () => {
 
   test.each([
     ['is well', [member('cp-1')], [status()], 'pass', /^1 member/],
-    ['has a member too many', [member('cp-1'), member('old')], [status()], 'fail', /has the member old, which is no etcd host/],
+    ['has a member too many', [member('cp-1'), member('old')], [status()], 'fail', /has the member old, which is not an etcd host/],
     ['has a learner of the file that has not started', [unstarted(hosts['cp-1'])], [status()], 'warn', /^cp-1 is a learner[^;]*$/],
     ['has a learner of no host', [member('cp-1'), unstarted('10.9.9.9')], [status()], 'fail', /^etcd has the member \(not started[^;]*$/],
     ['lacks a member', [], [status()], 'fail', /does not know cp-1 as a member/],
@@ -630,7 +634,7 @@ test('two etcds are named as such, and nobody is told to add members or take the
   const old = listing('cp-1', 'w-1', 'w-2');
   expect(ask('etcd', { cluster, printed: { 'cp-1': old, 'w-1': listing('w-1'), 'w-2': old } })).toMatchObject({
     ok: 'fail',
-    message: 'there are two etcds: one answers on w-1, and another on cp-1 and w-2',
+    message: 'there are two etcd clusters: one responds on w-1, and another on cp-1 and w-2',
     hint: expect.stringContaining('systemctl stop etcd'),
   });
 });
@@ -638,7 +642,7 @@ test('two etcds are named as such, and nobody is told to add members or take the
 test('etcd may have members on hosts that were left out', () => {
   const members = ['cp-1', 'cp-2'].map((name) => ({ name, peerURLs: ['https://10.0.0.11:2380'] }));
   const printed = { 'cp-1': `HTTP 200\n{"health":"true"}\n@members\n${JSON.stringify({ members })}\n@status\n[]` };
-  expect(ask('etcd', { printed }).message).toContain('the member cp-2, which is no etcd host');
+  expect(ask('etcd', { printed }).message).toContain('the member cp-2, which is not an etcd host');
   expect(ask('etcd', { printed, leftOut: ['cp-2'] }).message).not.toContain('cp-2');
 });
 
@@ -647,7 +651,7 @@ describe('Secrets in etcd', () => {
     ['k8s:enc:secretbox:v1:key-1:', 'pass', /secretbox/],
     ['k8s:enc:kms:v2:vault:', 'pass', /kms/],
     ['{"level":"warn","msg":"retrying of unary invoker failed"}\nk8s:enc:secretbox:v1:key-1:', 'pass', /secretbox/],
-    ['k8sv1Secretverify', 'fail', /not encrypted/],
+    ['k8sv1Secretverify', 'fail', /unencrypted/],
     ['', 'fail', /cannot be read/],
   ])('beginning with "%s": %s', (begin, ok, message) => {
     const result = ask('encryption', { trial: trialOf({ work: { encryption: begin } }) });
@@ -660,11 +664,15 @@ describe('a Deployment', () => {
   const asked = (text: string) => ask('scheduling', { trial: trialOf({ work: { scheduling: text } }) });
   test.each([
     ['available\npod w-1 Running', 'pass', /^on w-1$/],
-    ['', 'fail', /nobody makes the pods/],
+    ['', 'fail', /the pods of a Deployment are not created/],
     ['denied "pods \\"scheduled-1\\" is forbidden: exceeded quota: small"', 'fail', /admits no pod/],
-    ['denied "pods is forbidden: User replicaset-controller cannot create resource pods"', 'fail', /nobody makes the pods/],
-    ['pod - Pending', 'fail', /nobody chooses a node/],
-    ['pod - Pending 0/3 nodes are available: 3 Insufficient memory', 'fail', /no node takes a pod: 0\/3 nodes are available/],
+    [
+      'denied "pods is forbidden: User replicaset-controller cannot create resource pods"',
+      'fail',
+      /the pods of a Deployment are not created/,
+    ],
+    ['pod - Pending', 'fail', /the pod of a Deployment is not scheduled/],
+    ['pod - Pending 0/3 nodes are available: 3 Insufficient memory', 'fail', /no node accepts a pod: 0\/3 nodes are available/],
     ['pod w-1 Pending ErrImageNeverPull', 'fail', /^w-1: the pod of a Deployment does not start/],
   ])('of which is seen "%s"', (text, ok, message) => {
     const result = asked(text);
@@ -696,7 +704,7 @@ test.each([
   [{ replicas: 2, updatedReplicas: 2, availableReplicas: 1 }, ' not ready CrashLoopBackOff', 'warn', '1 of 2 pods of'],
   [{ replicas: 2, updatedReplicas: 2 }, ' not ready Error', 'fail', '0 of 2 pods of'],
   [{ replicas: 3, updatedReplicas: 1, availableReplicas: 2 }, ' not ready ContainerCreating', 'warn', 'have not yet replaced'],
-  [{ replicas: 3, updatedReplicas: 2, availableReplicas: 1 }, ' not ready CrashLoopBackOff', 'fail', 'a mistake in the Corefile'],
+  [{ replicas: 3, updatedReplicas: 2, availableReplicas: 1 }, ' not ready CrashLoopBackOff', 'fail', 'a Corefile error'],
 ])('CoreDNS with %j and a pod "Running%s": %s', (status, state, ok, words) => {
   const said = `${JSON.stringify({ spec: { replicas: 2 }, status })}\n@pods\ncoredns-1 on w-1: Running${state}`;
   expect(ask('coredns', { printed: { 'cp-1': said } })).toMatchObject({ ok, message: expect.stringContaining(words) });
@@ -773,7 +781,7 @@ describe('the API', () => {
     const printed = { 'cp-1': answer('w-2'), 'w-1': answer(), 'w-2': 'HTTP 400\n@servers' };
     expect(ask('api-endpoint', { cluster: planes, printed })).toMatchObject({
       ok: 'fail',
-      message: 'cp-1: api-endpoint (HAProxy) does not find the API server of w-2 ready',
+      message: 'cp-1: api-endpoint (HAProxy) reports the API server of w-2 as not ready',
     });
     // That nobody reaches the host says another check.
     expect(ask('api-endpoint', { cluster: planes, printed, unreachable: { 'w-2': 'no answer' } }).ok).toBe('pass');
@@ -822,7 +830,7 @@ describe('the quick look', () => {
   test.each([
     [0, 1000, 'warn w-1: kubelet.service is still starting'],
     [40, 30, 'warn w-1: kubelet.service is still starting'],
-    [40, 1000, 'fail w-1: kubelet.service ends again and again (40 restarts)'],
+    [40, 1000, 'fail w-1: kubelet.service keeps restarting (40 restarts)'],
   ])('of a unit that starts after %i restarts, %i s after a boot: %s', (restarts, uptime, said) => {
     const { units } = states['w-1'];
     const starting = {
@@ -865,7 +873,7 @@ describe('the metrics check', () => {
     expect(say(metrics('cp-1', 'w-1', 'w-2'))).toMatchObject({ ok: 'pass', message: '3 of 3 nodes' });
     expect(say(metrics('cp-1', 'w-2'))).toMatchObject({
       ok: 'fail',
-      message: 'w-1: metrics-server has nothing of the node',
+      message: 'w-1: metrics-server has no metrics for the node',
       evidence: 'scrape failed',
     });
   });
@@ -898,15 +906,19 @@ describe('privileged pods', () => {
       '1 The Pod "privileged" is invalid: spec.containers[0].securityContext.privileged: Forbidden: disallowed by cluster policy';
     expect(say(`elsewhere ${never}\nhere ${never}`)).toMatchObject({
       ok: 'fail',
-      message: 'the API server takes no privileged pod, in no namespace',
+      message: 'the API server rejects privileged pods in all namespaces',
       hint: expect.stringContaining('--allow-privileged=true'),
     });
   });
 
   test.each([
-    ['elsewhere 0 pod/privileged created (server dry run)', ready, /^a namespace without labels takes a privileged pod/],
-    ['elsewhere 1 Error: admission webhook "x" denied the request', ready, /^a namespace without labels refuses .* for another reason/],
-    [elsewhere, elsewhere.replace('elsewhere', 'here'), /^a privileged pod cannot be made in a namespace that allows it$/],
+    ['elsewhere 0 pod/privileged created (server dry run)', ready, /^a namespace without labels accepts a privileged pod/],
+    [
+      'elsewhere 1 Error: admission webhook "x" denied the request',
+      ready,
+      /^a namespace without labels refuses .* for a reason other than/,
+    ],
+    [elsewhere, elsewhere.replace('elsewhere', 'here'), /^a privileged pod cannot be created in a namespace that allows it$/],
     [
       elsewhere,
       'here 0 pod/privileged created\npod w-1 unready Pending CreateContainerError no',

@@ -46,7 +46,7 @@ test.each([
 ])('a container is forgotten until containerd has all of its bundle: %s', (cgroup) => {
   expect(look({ cgroup })).toMatchObject({ ok: 'warn', message: expect.stringContaining(`: ${UID}`) });
   [`/var/log/pods/shop_db-0_${UID}`, `${ALL_TASKS[1]}/${ID}`].forEach(make);
-  expect(look({ cgroup }).message).toMatch(/^w-1: containerd has forgotten .*: shop\/db-0$/);
+  expect(look({ cgroup }).message).toMatch(/^w-1: containerd has lost track of .*: shop\/db-0$/);
   make(`${ALL_TASKS[1]}/${ID}/work`);
   expect(look({ cgroup }).ok).toBe('pass');
 });

@@ -428,7 +428,7 @@ test('the trial is made first where the API has answered, and no host that hangs
     const trying = tryOut(context({ cluster, states, runner }), { checks: [], suffix: 'abc' });
     await jest.runAllTimersAsync();
     expect(tried).toEqual(['w-2', 'cp-1', 'w-1']);
-    expect((await trying).problem).toBe('the trial on w-1 does not come to an end');
+    expect((await trying).problem).toBe('the smoke test on w-1 did not finish');
   } finally {
     jest.useRealTimers();
   }

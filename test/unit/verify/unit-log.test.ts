@@ -59,10 +59,10 @@ test('of a unit that somebody stopped, systemd’s last words count, with their 
 test.each([
   ['open /var/lib/etcd/member/wal: no space left on device', /file system is full/],
   ['listen tcp 0.0.0.0:10250: bind: address already in use', /another process has the port/],
-  ['x509: certificate has expired or is not yet valid', /certificate has ended, or the clock/],
+  ['x509: certificate has expired or is not yet valid', /certificate has expired, or the clock/],
   ['Error: unknown flag: --nonsense', /settings cannot be read/],
-  ['open /root/oidc-ca.crt: permission denied', /a flag of yours .* not lie in \/root/],
-  ['open /tmp/oidc-ca.crt: no such file or directory', /a flag of yours names is yours to bring/],
+  ['open /root/oidc-ca.crt: permission denied', /a custom flag .* be outside \/root/],
+  ['open /tmp/oidc-ca.crt: no such file or directory', /you must provide any file named by a custom flag/],
   ['err="invalid configuration: no configuration has been provided, try setting KUBERNETES_MASTER"', /kubeconfig, \S+scheduler.conf/],
   ['err="unable to load in-cluster configuration, KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT must be defined"', /proxy.conf/],
   ['dial tcp 127.0.0.1:2379: connect: connection refused', /etcd on this host/],
@@ -94,5 +94,5 @@ test('what a failed wait printed is cut down to what explains it', () => {
 
 test('an API server that was fenced is not taken for one without memory', () => {
   const [said] = /Error: [^']+/.exec(packageText('templates/kube-apiserver/fence.sh.hbs'))!;
-  expect(hintFor(['systemd: kube-apiserver.service: Main process exited, code=killed, status=9/KILL', said])).toMatch(/^mend etcd/);
+  expect(hintFor(['systemd: kube-apiserver.service: Main process exited, code=killed, status=9/KILL', said])).toMatch(/^fix etcd/);
 });

@@ -54,7 +54,7 @@ describe('a verification with hosts that could not be read', () => {
   test('names a host that answers what cannot be an answer in the check that asked it, and goes on', async () => {
     const { answers } = await without([], 'HTTP 200\n@lease 1 {"spec":{"holderIdentity":["cp-1"]}}');
     for (const id of ['controller-manager', 'scheduler'])
-      expect(answers[id]).toMatchObject({ ok: 'fail', message: expect.stringMatching(/^cp-1 answers what cannot be an answer: /) });
+      expect(answers[id]).toMatchObject({ ok: 'fail', message: expect.stringMatching(/^cp-1 returned an invalid response: /) });
     expect(answers['kubelet']).toMatchObject({ ok: 'pass' });
   });
 
@@ -65,7 +65,7 @@ describe('a verification with hosts that could not be read', () => {
       id: 'kubelet',
       title: 'Every kubelet is healthy',
       ok: 'pass',
-      message: '2 kubelets; not looked at: w-2',
+      message: '2 kubelets; not checked: w-2',
       unseen: ['w-2'],
     });
     // The one control plane was seen, and nothing of it runs on w-2.
@@ -96,7 +96,7 @@ test('a single look asks each host once, waits for nothing, and finds that nobod
   const answers = await glance(context({ events, patience: 90, runner: async (host) => asked[host]! }));
   expect(answers.find(({ id }) => id === 'scheduler')).toMatchObject({
     ok: 'fail',
-    message: expect.stringMatching(/^no kube-scheduler leads/),
+    message: expect.stringMatching(/^kube-scheduler has no leader/),
   });
   expect(Object.values(asked).map(({ calls }) => calls.length)).toEqual([1, 1, 1]);
   const { script } = asked['cp-1']!.calls[0]!;
