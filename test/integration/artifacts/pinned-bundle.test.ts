@@ -61,22 +61,22 @@ describe('a bundle', () => {
     expect(await check(made)).toBe('accepted');
   });
 
-  test('is refused when the lock does not know its packages, as one of an older version did not', async () => {
+  test('is refused when the lock has no entry for its packages, as one of an older version did not', async () => {
     expect(await check(made.filter(({ name }) => !name.startsWith('packages-')))).toBe(
-      'ARTIFACT_NOT_LOCKED: ./cluster.lock does not know packages-debian-12 2.6.12-0a1b2c3d (amd64)',
+      'ARTIFACT_NOT_LOCKED: ./cluster.lock has no entry for packages-debian-12 2.6.12-0a1b2c3d (amd64)',
     );
   });
 
   test('is refused when its packages are others than those of the lock', async () => {
     const others = made.map((entry) => (isPackagesOf('debian-12')(entry) ? { ...entry, files: { 'haproxy.deb': '0'.repeat(64) } } : entry));
-    expect(await check(others)).toMatch(/^ARTIFACT_LOCK_MISMATCH: packages-debian-12 .* is not what \.\/cluster\.lock says/);
+    expect(await check(others)).toMatch(/^ARTIFACT_LOCK_MISMATCH: packages-debian-12 .* does not match \.\/cluster\.lock/);
   });
 
   test('is refused without a lock', async () => {
     expect(await check([])).toMatch(/^ARTIFACT_NOT_LOCKED: .* and \d+ more$/);
   });
 
-  test('may have packages of systems that no host has and the lock does not know', async () => {
+  test('may have packages of systems that no host has and the lock has no entry for', async () => {
     expect(await check(made.filter((entry) => !isPackagesOf('debian-13')(entry)))).toBe('accepted');
   });
 

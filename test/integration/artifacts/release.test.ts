@@ -219,7 +219,7 @@ describe('what the catalogue has a digest of', () => {
     const store = storeOf({ digests });
     await expect(store.resolve([kubelet])).rejects.toMatchObject({
       code: 'ARTIFACT_CHECKSUM_MISMATCH',
-      message: `${server.url}/${kubeletPath} is not what the catalogue of this Slipway says`,
+      message: `${server.url}/${kubeletPath} does not match the Slipway catalog`,
       evidence: expect.stringContaining(`expected ${digests[digestKey(kubelet)]}`),
     });
     expect(await store.here(kubelet)).toBeUndefined();
@@ -230,7 +230,7 @@ describe('what the catalogue has a digest of', () => {
     await publish('kubelet');
     const events: ArtifactProgress[] = [];
     await storeOf().resolve([kubelet], { onProgress: (event) => events.push(event) });
-    expect(events.at(-1)).toMatchObject({ state: 'finished', detail: 'nobody but its site vouches for it' });
+    expect(events.at(-1)).toMatchObject({ state: 'finished', detail: 'not independently verified' });
   });
 });
 
@@ -459,7 +459,7 @@ describe('an image of a registry', () => {
     const key = digestKey(coredns);
     await expect(storeOf({ digests }).resolve([coredns])).rejects.toMatchObject({
       code: 'ARTIFACT_CHECKSUM_MISMATCH',
-      message: 'registry.k8s.io/coredns/coredns:v1.15.0 is not what the catalogue of this Slipway says',
+      message: 'registry.k8s.io/coredns/coredns:v1.15.0 does not match the Slipway catalog',
       evidence: `expected ${digests[key]}, got ${sha256Of(manifest)}`,
     });
     await storeOf({ digests: { [key]: sha256Of(manifest) } }).resolve([coredns]);

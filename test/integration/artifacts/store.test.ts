@@ -255,7 +255,7 @@ describe('the lock', () => {
     await expect(strict.resolve([tool])).rejects.toMatchObject({
       code: 'ARTIFACT_NOT_LOCKED',
       category: 'refused',
-      message: `${lockPath()} does not know tool 1.0.0 (amd64)`,
+      message: `${lockPath()} has no entry for tool 1.0.0 (amd64)`,
     });
     expect(source.fetches).toBe(0);
     const accepted = await strict.resolve([tool], { lock: 'replace' });

@@ -67,7 +67,7 @@ describe('an archive that somebody else made', () => {
     ],
   ])('is refused when what is wanted is %s', async (_, make) => {
     await make();
-    await expect(unpacked()).rejects.toThrow('bin/tool is no plain file');
+    await expect(unpacked()).rejects.toThrow('bin/tool is not a regular file');
   });
 
   test('is refused when it has nothing of that name, or is none', async () => {

@@ -68,14 +68,14 @@ describe('slipway artifacts', () => {
     const { out } = await slipway('artifacts', 'list', '-f', file, '--arch', 'amd64,arm64');
     expect(out).toMatch(/^NAME +VERSION +ARCH +SIZE +DIGEST +LOCKED +CACHE$/m);
     expect(out).toMatch(/^kubelet +1\.36\.3 +arm64 +- +- +no +no$/m);
-    expect(out).toContain(`0 of ${2 * NEEDED} artefacts of Kubernetes 1.36.3`);
+    expect(out).toContain(`0 of ${2 * NEEDED} artifacts of Kubernetes 1.36.3`);
   });
 
   test('takes nothing from a bundle that the lock does not know, unless it is told to accept it', async () => {
     expect(await slipway('artifacts', 'fetch', '-f', file, '--arch', 'amd64')).toMatchObject({
       code: 5,
       err: expect.stringMatching(
-        new RegExp(`cluster\\.lock does not know .* and ${NEEDED - 1} more \\[ARTIFACT_NOT_LOCKED\\][^]*slipway artifacts lock`),
+        new RegExp(`cluster\\.lock has no entry for .* and ${NEEDED - 1} more \\[ARTIFACT_NOT_LOCKED\\][^]*slipway artifacts lock`),
       ),
     });
     expect((await lockAll()).code).toBe(0);
@@ -157,7 +157,7 @@ describe('slipway artifacts', () => {
   test('knows two processors', async () => {
     expect(await slipway('artifacts', 'list', '-f', file, '--arch', 'riscv64')).toMatchObject({
       code: 3,
-      err: expect.stringContaining('--arch wants amd64 or arm64, not riscv64 [OPTION_INVALID]'),
+      err: expect.stringContaining('--arch expects amd64 or arm64, not riscv64 [OPTION_INVALID]'),
     });
     expect(await slipway('artifacts', 'lock', '-f', file, '--arch', 'arm64')).toMatchObject({
       code: 5,
@@ -170,8 +170,8 @@ describe('slipway bundle verify', () => {
   test('lists what is there', async () => {
     const { code, out } = await slipway('bundle', 'verify', bundle);
     expect([code, out]).toEqual([0, expect.stringMatching(/^etcd +3\.6\.18 +amd64 +3 +[0-9a-f]{12}$/m)]);
-    expect(out).toContain(`${ARTEFACT_NAMES.length} artefacts for amd64, no packages, `);
-    expect(out).toContain('every byte is as it was written.');
+    expect(out).toContain(`${ARTEFACT_NAMES.length} artifacts for amd64, no packages, `);
+    expect(out).toContain('all checksums match.');
   });
 
   test('refuses what is damaged, cut short or not there, with one error', async () => {

@@ -171,7 +171,7 @@ describe('a run in a terminal', () => {
     display.tell(...halfway);
     await display.until(HALFWAY);
     await display.press('C-c');
-    expect((await picture(/again to leave/)).trimEnd()).toMatch(/\nFinishing 2 running steps; Ctrl-C again to leave now\.$/);
+    expect((await picture(/again to exit/)).trimEnd()).toMatch(/\nFinishing 2 running steps; Ctrl-C again to exit now\.$/);
     await display.press('C-c');
     const left = await picture(/exit code 130/);
     expect(left.slice(left.indexOf('Finishing'))).toMatchSnapshot();

@@ -92,7 +92,7 @@ test('a file that is no kubeconfig stays as it is, and names and times that cann
   expect(await readFile(path, 'utf8')).toBe('hello');
   expect(await kubeconfig('--out', file)).toMatchObject({ code: 3, err: expect.stringContaining('[KUBECONFIG_INVALID]') });
   await execa('mkfifo', [join(directory, 'pipe')]);
-  expect(await kubeconfig('--out', join(directory, 'pipe'))).toMatchObject({ code: 3, err: expect.stringContaining('no ordinary file') });
+  expect(await kubeconfig('--out', join(directory, 'pipe'))).toMatchObject({ code: 3, err: expect.stringContaining('not a regular file') });
   for (const words of [
     ['--group', 'system:masters'],
     ['--user', 'a b'],

@@ -52,14 +52,14 @@ test('status tells of the host that answers, and why each of the others could no
 
 test('status is not calm where nothing runs, and says so with its exit code where that is wished', async () => {
   const { code, out } = await slipway([up(), await down()], 'status', '--exit-code');
-  expect([code, out]).toEqual([2, expect.stringMatching(/^\S+ is not well: down could not be read\. Next: /)]);
+  expect([code, out]).toEqual([2, expect.stringMatching(/^\S+ is unhealthy: down could not be read\. Next: /)]);
   expect(out).toContain('nothing is installed yet\n  next: slipway apply');
 });
 
 test('status --drift compares the host that answers, and says of which others nothing is known', async () => {
   const { code, out } = await slipway([up(), refused(), await down()], 'status', '--drift');
   expect(code).toBe(0);
-  expect(out).toContain('No drift was found.\nWhether anything was changed on refused, down is not known.');
+  expect(out).toContain('No drift was found.\nCould not check refused, down for drift.');
 });
 
 test('where no host answers that is an error, with every reason', async () => {
@@ -79,7 +79,7 @@ test('doctor then has the reasons, and what this machine knows', async () => {
 test('plan goes on without hosts that cannot be reached where that is wished, and says so', async () => {
   const gone = await down();
   const { err } = await slipway([up(), gone], 'plan', '--skip-unreachable');
-  expect(err).toMatch(/warning: down cannot be reached and is left out: .*the connection was refused/);
+  expect(err).toMatch(/warning: down cannot be reached and is skipped: .*the connection was refused/);
   expect(err).not.toContain('REMOTE_UNREACHABLE]');
 });
 

@@ -165,7 +165,7 @@ test('hosts with different tools understand each other', async () => {
 });
 
 test('a host without perl and python, and one that cannot be reached, are named, and the others are tried', async () => {
-  const reason = 'it has neither perl nor python3, with which one could listen there';
+  const reason = 'it has neither perl nor python3 to run a listener';
   const bare = await measure({ tools: { 'w-1': 'none' }, needs: [need('cp-1', 'w-1', 'udp'), need('cp-1', 'w-2', 'udp')] });
   expect([bare.silent, states(bare)]).toEqual([{ 'w-1': reason }, [`cp-1>w-1 udp unknown ${reason}`, 'cp-1>w-2 udp ok']]);
 

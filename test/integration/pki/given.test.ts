@@ -118,7 +118,8 @@ describe('an authority of a company', () => {
     const unfit = async (files: Partial<GivenFiles>, name: Authority = 'kubernetes'): Promise<string> =>
       givenAuthority(name, { ...filesOf(good), ...files }, Date.now()).then(
         () => 'accepted',
-        (error: { code: string; message: string }) => `${error.code} ${error.message.replace(/.*cannot be this one: /, '')}`,
+        (error: { code: string; message: string }) =>
+          `${error.code} ${error.message.replace(/.*cannot use this certificate as the \S+ CA: /, '')}`,
       );
     const made = async (...extensions: string[]): Promise<string> => unfit(filesOf(await acme.authority('Bad', { extensions })));
     const ca = 'basicConstraints=critical,CA:TRUE';
@@ -134,7 +135,7 @@ describe('an authority of a company', () => {
       small: await unfit(filesOf(await acme.authority('Small', { key: ['-algorithm', 'RSA', '-pkeyopt', 'rsa_keygen_bits:1024'] }))),
       strange: await unfit(filesOf(await acme.authority('Strange', { key: ['-algorithm', 'ED25519'] }))),
       ended: await givenAuthority('etcd', filesOf(good), Date.now() + 2000 * 86_400_000).catch(
-        (error: Error) => /has ended/.exec(error.message)?.[0],
+        (error: Error) => /expired/.exec(error.message)?.[0],
       ),
       chain: await unfit(filesOf(await acme.authority('Deep', { under: await acme.authority('Middle') }))),
       deep: await unfit({
@@ -146,22 +147,22 @@ describe('an authority of a company', () => {
       etcd: await unfit({ key: undefined }, 'etcd'),
     }).toMatchInlineSnapshot(`
      {
-       "chain": "CA_UNFIT the chain does not lead to a root: who signed Deep is missing",
+       "chain": "CA_UNFIT the chain does not lead to a root: the issuer of Deep is missing",
        "damaged": "CA_UNFIT the key cannot be read",
-       "deep": "CA_UNFIT Good allows fewer authorities below itself (path length 0)",
-       "elsewhere": "CA_UNFIT it is not self-signed: HAProxy on the nodes, and programs with OpenSSL in pods, do not trust it by itself",
-       "ended": "has ended",
+       "deep": "CA_UNFIT Good allows too few subordinate CAs (path length 0)",
+       "elsewhere": "CA_UNFIT it is not self-signed: HAProxy on the nodes, and programs with OpenSSL in pods, do not trust it on its own",
+       "ended": "expired",
        "etcd": "accepted",
        "good": "accepted",
-       "key": "CA_UNFIT the key is not the one of the certificate",
-       "kubelets": "CA_UNFIT the control planes need its key: they renew what kubelets show to the API by themselves",
-       "leaf": "CA_UNFIT it is no authority (CA:FALSE)",
-       "names": "CA_UNFIT it may only sign for some names (name constraints), and those of a cluster are its own",
-       "purpose": "CA_UNFIT it must not sign for both servers and clients (extended key usage)",
+       "key": "CA_UNFIT the key does not match the certificate",
+       "kubelets": "CA_UNFIT the control planes need its key: they renew kubelet client certificates automatically",
+       "leaf": "CA_UNFIT it is not a CA (CA:FALSE)",
+       "names": "CA_UNFIT it may only sign for some names (name constraints), but a cluster uses its own names",
+       "purpose": "CA_UNFIT it is not allowed to sign for both servers and clients (extended key usage)",
        "small": "CA_UNFIT its key is rsa 1024",
        "strange": "CA_UNFIT its key is ed25519",
        "text": "CA_UNFIT its file has no certificate",
-       "usage": "CA_UNFIT it must not sign certificates (key usage)",
+       "usage": "CA_UNFIT it is not allowed to sign certificates (key usage)",
      }
     `);
   });
@@ -221,12 +222,12 @@ describe('an authority whose key is elsewhere', () => {
       authority: await refused(await acme.sign(request, ca, { extensions: ['basicConstraints=CA:TRUE'] })),
     }).toMatchInlineSnapshot(`
      {
-       "another": "a.crt has no certificate that was asked for",
-       "authority": "a.crt: the certificate cp-1/etcd-server is an authority",
-       "issuer": "a.crt: the certificate cp-1/etcd-server was signed by C=DE, O=Acme, OU=IT, CN=Other, which is not the authority",
-       "names": "a.crt: the certificate cp-1/etcd-server lacks names that were asked for (dns:cp-1)",
-       "nothing": "a.crt has no certificate that was asked for",
-       "usage": "a.crt: the certificate cp-1/etcd-server is not for what was asked for (extended key usage)",
+       "another": "a.crt contains no requested certificate",
+       "authority": "a.crt: the certificate cp-1/etcd-server is a CA certificate",
+       "issuer": "a.crt: the certificate cp-1/etcd-server was signed by C=DE, O=Acme, OU=IT, CN=Other, which is not the expected CA",
+       "names": "a.crt: the certificate cp-1/etcd-server lacks requested names (dns:cp-1)",
+       "nothing": "a.crt contains no requested certificate",
+       "usage": "a.crt: the certificate cp-1/etcd-server lacks a requested usage (extended key usage)",
      }
     `);
     await expect(

@@ -235,7 +235,7 @@ describe('a script that takes too long', () => {
       code: 'REMOTE_TIMEOUT',
       category: 'failed',
       where: { host: 'host-1' },
-      message: expect.stringContaining('were ended'),
+      message: expect.stringContaining('were terminated'),
     });
     expect((await runner.run('ps -eo stat,args | grep "[s]leep 710" | grep -v ^Z')).stdout).toBe('');
   });
@@ -261,7 +261,7 @@ describe('a script that takes too long', () => {
     const error = await failure(runner.run('echo once; sleep 7105', { silentMs: 300 }));
     expect(error).toMatchObject({
       code: 'REMOTE_TIMEOUT',
-      message: 'nothing was heard from a script on host-1, and nothing taken by it, for 0.3 s; its processes were ended',
+      message: 'a script on host-1 produced no output and read no input for 0.3 s; its processes were terminated',
     });
   });
 
@@ -343,7 +343,7 @@ describe('sessions of a connection', () => {
     const error = await failure(runner.open('echo open; cat', { onLine: (line) => lines.push(line) }).done);
     expect(error).toMatchObject({
       code: 'REMOTE_SESSION_REFUSED',
-      message: expect.stringMatching(/opens 1 session on a connection, and one more is needed$/),
+      message: expect.stringMatching(/allows 1 session on a connection, and one more is needed$/),
       hint: expect.stringContaining('Set MaxSessions to at least 2 in /etc/ssh/sshd_config'),
     });
     expect(lines).toEqual([]);

@@ -125,7 +125,7 @@ describe('a certificate proves nothing', () => {
     const server = await certified({ signer });
     expect(await refusal(server.target())).toMatchObject({
       code: 'HOST_KEY_UNKNOWN',
-      evidence: expect.stringContaining('another one (SHA256:'),
+      evidence: expect.stringContaining('another CA (SHA256:'),
     });
   });
 

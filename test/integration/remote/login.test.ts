@@ -422,7 +422,7 @@ describe('a login that asks for more than the password', () => {
   test('is told nothing where the environment has only the password, and the refusal says what was asked', async () => {
     const server = await serverWith({ methods: ['keyboard-interactive'], questions: { [code]: '123456', 'Password: ': 'hunter2' } });
     const error = await refusal(server.target(), { prompts: fromEnvironment({ SLIPWAY_SSH_PASSWORD: 'hunter2' }) });
-    expect(error.message).toContain(`nobody could answer "${code.replace(': ', '')}"`);
+    expect(error.message).toContain(`could not answer the prompt "${code.replace(': ', '')}"`);
     expect(server.credentials).toEqual([]);
   });
 
@@ -430,7 +430,7 @@ describe('a login that asks for more than the password', () => {
     const server = await serverWith({ methods: ['keyboard-interactive'], questions: { 'Password: ': 'hunter2', [code]: '123456' } });
     const prompts = fromEnvironment({ SLIPWAY_SSH_PASSWORD: 'hunter2' });
     for (const name of 'abcd')
-      expect((await refusal(server.target({ name }), { prompts })).message).toMatch(/offered: \S+; nobody could answer/);
+      expect((await refusal(server.target({ name }), { prompts })).message).toMatch(/offered: \S+; could not answer the prompt/);
   });
 });
 
@@ -450,7 +450,11 @@ test('the password of the environment is for hosts, and another one for jump hos
 describe('a host that cannot be reached', () => {
   test('because nothing listens is told at once', async () => {
     const error = await refusal(sshd.target({ port: await freePort() }));
-    expect(error).toMatchObject({ code: 'REMOTE_UNREACHABLE', category: 'unreachable', hint: expect.stringContaining('Nothing listens') });
+    expect(error).toMatchObject({
+      code: 'REMOTE_UNREACHABLE',
+      category: 'unreachable',
+      hint: expect.stringContaining('Nothing is listening'),
+    });
   });
 
   test('because its name does not resolve', async () => {

@@ -243,7 +243,10 @@ exit 1`);
   test('that wants a password gets none from a host whose key is not checked', async () => {
     const prompts = person(password);
     const error = await refusal(await withSudo('echo "sudo: a password is required" >&2; exit 1', { hostKeys: 'off' }), { prompts });
-    expect(error).toMatchObject({ code: 'PASSWORD_WITHHELD', message: expect.stringContaining('sudo wants a password for admin@host-1') });
+    expect(error).toMatchObject({
+      code: 'PASSWORD_WITHHELD',
+      message: expect.stringContaining('sudo requires a password for admin@host-1'),
+    });
     expect(prompts.questions).toEqual([]);
   });
 
