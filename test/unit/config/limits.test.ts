@@ -63,7 +63,7 @@ describe('the limits of a cluster file', () => {
     const text = `x-l: &l { ${many(1000, (i) => `k${i}: 1`).join(', ')} }\n${fileOf(many(200, (i) => `{ address: n${i}, labels: *l }`))}`;
     expect(problemsOf(text).slice(0, 2)).toEqual([
       expect.stringContaining('too many problems'),
-      expect.stringContaining('1 is not a text'),
+      expect.stringContaining('1 is not a string'),
     ]);
   }, 60_000);
 });

@@ -59,19 +59,19 @@ describe('manifests', () => {
       ['a.yaml:5:1 the object has no apiVersion | Write it as text, such as apps/v1.'],
     ],
     ['apiVersion: v1\nmetadata: { name: b }\n', ['a.yaml:1:1 the object has no kind | Write it as text, such as Deployment.']],
-    ['just words\n', ['a.yaml:1:1 a single value is no Kubernetes object']],
-    ['\n\n- a\n', ['a.yaml:3:1 a list is no Kubernetes object']],
+    ['just words\n', ['a.yaml:1:1 a single value is not a Kubernetes object']],
+    ['\n\n- a\n', ['a.yaml:3:1 a list is not a Kubernetes object']],
     [
       'apiVersion: v1\nkind: Pod\nmetadata: {}\n',
       ['a.yaml:1:1 the Pod has no metadata.name | Give it a name: an object without one cannot be found again.'],
     ],
     [
       'apiVersion: v1\nkind: Pod\nmetadata: { generateName: a- }\n',
-      ['a.yaml:1:1 the Pod has no metadata.name | generateName makes another object each time: give it a name of its own.'],
+      ['a.yaml:1:1 the Pod has no metadata.name | generateName creates a new object each time: give it a fixed name.'],
     ],
     [
       'apiVersion: v1\nkind: Pod\nmetadata: { name: on }\n',
-      ['a.yaml:1:1 the Pod has no metadata.name | Put it in quotes: YAML reads true, which is no text.'],
+      ['a.yaml:1:1 the Pod has no metadata.name | Put it in quotes: YAML reads true, which is not a string.'],
     ],
   ])('with a mistake are refused with its position: %j', (text, expected) => {
     expect(problems(text)).toEqual(expected);
@@ -89,13 +89,13 @@ describe('manifests', () => {
   const secret = 'apiVersion: v1\nkind: Secret\nmetadata: { name: a }\n';
 
   test.each([
-    [`${secret}stringData: { pin: 123456 }`, 'a.yaml:4:20 stringData.pin of the Secret is no text | Put it in quotes.'],
-    [`${secret}data:\n  a: YQ==\n  b: yes`, 'a.yaml:6:6 data.b of the Secret is no text | Put it in quotes.'],
-    [`${secret}stringData: { <<: { a: { b: c } } }`, 'a.yaml:1:1 stringData.a of the Secret is no text | Put it in quotes.'],
-    [`${secret}stringData: hunter22`, 'a.yaml:4:13 stringData of the Secret is no mapping | Write it as NAME: VALUE.'],
+    [`${secret}stringData: { pin: 123456 }`, 'a.yaml:4:20 stringData.pin of the Secret is not a string | Put it in quotes.'],
+    [`${secret}data:\n  a: YQ==\n  b: yes`, 'a.yaml:6:6 data.b of the Secret is not a string | Put it in quotes.'],
+    [`${secret}stringData: { <<: { a: { b: c } } }`, 'a.yaml:1:1 stringData.a of the Secret is not a string | Put it in quotes.'],
+    [`${secret}stringData: hunter22`, 'a.yaml:4:13 stringData of the Secret is not a mapping | Write it as NAME: VALUE.'],
     [
       'kind: List\nitems:\n- { apiVersion: v1, kind: Secret, metadata: { name: a },\n  data: { a: 1 } }',
-      'a.yaml:4:14 data.a of the Secret is no text | Put it in quotes.',
+      'a.yaml:4:14 data.a of the Secret is not a string | Put it in quotes.',
     ],
   ])('are refused where the API server would quote a value of a Secret: %j', (text, expected) => {
     expect(problems(text)).toEqual([expected]);
@@ -126,7 +126,7 @@ describe('manifests', () => {
     expect(parse(configMap('first', ', name: last')).objects).toMatchObject([{ name: 'last' }]);
     expect(problems(`${secret}stringData: { a: 1, a: 12:30 }`)).toEqual([]);
     expect(problems(`${secret}stringData: { a: b }\nstringData: { a: 12:30, a: 1 }`)).toEqual([
-      'a.yaml:5:28 stringData.a of the Secret is no text | Put it in quotes.',
+      'a.yaml:5:28 stringData.a of the Secret is not a string | Put it in quotes.',
     ]);
   });
 
@@ -152,7 +152,7 @@ describe('manifests', () => {
     expect(problems(configMap('a'), `kind: A\n---\nkind: B\n---\n${configMap('a', ', namespace: default')}`)).toEqual([
       'b.yaml:1:1 the object has no apiVersion | Write it as text, such as apps/v1.',
       'b.yaml:3:1 the object has no apiVersion | Write it as text, such as apps/v1.',
-      'b.yaml:5:1 ConfigMap default/a stands in a.yaml:1 already | Keep one of the two.',
+      'b.yaml:5:1 ConfigMap default/a is already defined in a.yaml:1 | Keep one of the two.',
     ]);
   });
 });

@@ -236,7 +236,7 @@ describe('what is not a cluster file is refused in one sentence', () => {
     [
       'a file of another program',
       'apiVersion: kind.x-k8s.io/v1alpha4\nkind: Cluster\nx: y',
-      '1:13 apiVersion: "kind.x-k8s.io/v1alpha4" is not a cluster file of Slipway, which reads slipway.dev/v1 | slipway init writes a new one.',
+      '1:13 apiVersion: "kind.x-k8s.io/v1alpha4" is not a Slipway cluster file; Slipway reads slipway.dev/v1 | slipway init writes a new one.',
     ],
     [
       'a newer file',
@@ -255,7 +255,7 @@ describe('what is not a cluster file is refused in one sentence', () => {
       '1:1 YAML 1.1 reads yes, no, on and off as booleans; Slipway reads YAML 1.2 | Remove the %YAML line.',
     ],
     ['a tab for indentation', 'spec:\n\thosts: []', '2:1 a tab is used for indentation, which YAML does not allow | Indent with spaces.'],
-    ['a key given twice', 'spec: {}\nspec: {}', '2:1 this key stands twice in the same mapping | Keep one of them.'],
+    ['a key given twice', 'spec: {}\nspec: {}', '2:1 this key appears twice in the same mapping | Keep one of them.'],
     ['an alias without its anchor', 'spec: *a', '1:7 not valid YAML: the alias *a has no anchor &a before it'],
   ])('%s', (_, text, problem) => {
     expect(problemsOf(text)).toEqual([problem]);

@@ -14,17 +14,17 @@ const PROBLEMS: [string, string, string[]][] = [
     'names under which clients look for something else',
     fileOf([control(1, ', name: localhost'), control(2, ', name: kubernetes'), control(3, ', name: a.cluster.local')]),
     [
-      '3:66 spec.hosts[0].name: "localhost" means every host itself | Give the host a name of its own.',
-      '4:66 spec.hosts[1].name: "kubernetes" is the name of the Kubernetes API in the cluster | Give the host a name of its own.',
-      '5:66 spec.hosts[2].name: "a.cluster.local" is a name that Services have in the cluster | Give the host a name of its own.',
+      '3:66 spec.hosts[0].name: "localhost" is the loopback name of every host | Give the host a different name.',
+      '4:66 spec.hosts[1].name: "kubernetes" is the name of the Kubernetes API in the cluster | Give the host a different name.',
+      '5:66 spec.hosts[2].name: "a.cluster.local" is a name that Services have in the cluster | Give the host a different name.',
     ],
   ],
   [
     'flags that others would not follow',
     spec('components:', '  kubelet: { args: { root-dir: /data } }', '  kube-controller-manager: { args: { node-cidr-mask-size: 25 } }'),
     [
-      '5:24 spec.components.kubelet.args.root-dir: kubelet cannot be given --root-dir: other parts of the cluster would not follow | Mount the disk at /var/lib/kubelet, or a directory of it (mount --bind), before the host is installed.',
-      '6:40 spec.components.kube-controller-manager.args.node-cidr-mask-size: kube-controller-manager cannot be given --node-cidr-mask-size: other parts of the cluster would not follow | Write it as spec.network.nodeCidrMaskSize.',
+      '5:24 spec.components.kubelet.args.root-dir: kubelet cannot be given --root-dir: other components would not use the new value | Mount the disk at /var/lib/kubelet, or a directory of it (mount --bind), before the host is installed.',
+      '6:40 spec.components.kube-controller-manager.args.node-cidr-mask-size: kube-controller-manager cannot be given --node-cidr-mask-size: other components would not use the new value | Write it as spec.network.nodeCidrMaskSize.',
     ],
   ],
   [
@@ -52,14 +52,14 @@ const PROBLEMS: [string, string, string[]][] = [
     'two ports of one address without private addresses',
     fileOf([control(1, ', name: a'), control(1, ', name: b, ssh: { port: 2222 }')]),
     [
-      '4:18 spec.hosts[1].address: 10.0.0.1 is also the address of another host, and nodes need addresses of their own (line 3) | Give each of them the address that it has among the nodes: privateAddress.',
+      '4:18 spec.hosts[1].address: 10.0.0.1 is also the address of another host, and nodes need unique addresses (line 3) | Give each of them its address on the node network: privateAddress.',
     ],
   ],
   [
     'a loopback address without a private one',
     fileOf(['{ address: 127.0.0.1, roles: [control-plane, worker], ssh: { port: 2201 } }']),
     [
-      '3:18 spec.hosts[0].address: 127.0.0.1 is a loopback address: SSH may use it, other nodes cannot | Add the address that the host has among the nodes: privateAddress.',
+      '3:18 spec.hosts[0].address: 127.0.0.1 is a loopback address: SSH may use it, other nodes cannot | Add the address of the host on the node network: privateAddress.',
     ],
   ],
   [
@@ -127,7 +127,7 @@ const PROBLEMS: [string, string, string[]][] = [
       '3:66 spec.hosts[0].name: "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa" has 64 characters; at most 63 are allowed, because it becomes a label\'s value',
     ],
   ],
-  ['a name that is a number', host('name: 12'), ['3:66 spec.hosts[0].name: 12 is not a text | Put it in quotes: "12".']],
+  ['a name that is a number', host('name: 12'), ['3:66 spec.hosts[0].name: 12 is not a string | Put it in quotes: "12".']],
   [
     'names that begin or end badly',
     fileOf([
@@ -170,7 +170,7 @@ const PROBLEMS: [string, string, string[]][] = [
       '3:82 spec.hosts[0].labels.a: "b c" must begin and end with a letter or digit, with only letters, digits, dashes, underscores and dots between',
       '3:89 spec.hosts[0].labels["x/y/z"]: the key "x/y/z" has more than one slash',
       '3:101 spec.hosts[0].labels["A_b/c"]: the key "A_b/c" has a prefix that has capital letters',
-      '3:113 spec.hosts[0].labels["e/"]: the key "e/" has no name behind the slash',
+      '3:113 spec.hosts[0].labels["e/"]: the key "e/" has no name after the slash',
       '3:122 spec.hosts[0].labels[""]: the key "" is empty',
       '3:129 spec.hosts[0].labels.kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk: the key "kkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkkk" has a name of 64 characters; at most 63 are allowed',
       '3:201 spec.hosts[0].labels.k: "vvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvvv" has 64 characters; at most 63 are allowed',
@@ -180,10 +180,10 @@ const PROBLEMS: [string, string, string[]][] = [
     'labels that are not texts',
     host('labels: { a: 1, b: true, c: , d: [x] }'),
     [
-      '3:73 spec.hosts[0].labels.a: 1 is not a text | Put it in quotes: "1".',
-      '3:79 spec.hosts[0].labels.b: true is not a text | Put it in quotes: "true".',
-      '3:88 spec.hosts[0].labels.c: is empty; it must be a text | Give it a value, or remove the line to take the default.',
-      '3:93 spec.hosts[0].labels.d: a list is not a text',
+      '3:73 spec.hosts[0].labels.a: 1 is not a string | Put it in quotes: "1".',
+      '3:79 spec.hosts[0].labels.b: true is not a string | Put it in quotes: "true".',
+      '3:88 spec.hosts[0].labels.c: is empty; it must be a string | Give it a value, or remove the line to take the default.',
+      '3:93 spec.hosts[0].labels.d: a list is not a string',
     ],
   ],
   [
@@ -206,13 +206,13 @@ const PROBLEMS: [string, string, string[]][] = [
     "taints that are Kubernetes' own",
     host('taints: ["node.kubernetes.io/not-ready:NoExecute"]'),
     [
-      "3:69 spec.hosts[0].taints[0]: node.kubernetes.io/not-ready is a taint that Kubernetes sets and removes by the node's condition | Use a key of your own.",
+      '3:69 spec.hosts[0].taints[0]: node.kubernetes.io/not-ready is a taint that Kubernetes sets and removes based on node conditions | Use a key of your own.',
     ],
   ],
   [
     'a taint given twice',
     host('taints: [a=b:NoSchedule, a=c:NoSchedule, a=c:NoExecute]'),
-    ['3:85 spec.hosts[0].taints[1]: a:NoSchedule is there twice; a node has a key and effect only once | Remove one of them.'],
+    ['3:85 spec.hosts[0].taints[1]: a:NoSchedule is listed twice; each key and effect pair must be unique | Remove one of them.'],
   ],
   [
     'jump hosts out of syntax',
@@ -244,7 +244,7 @@ const PROBLEMS: [string, string, string[]][] = [
   [
     'a version that is a number',
     spec('kubernetes: { version: 1.36 }'),
-    ['4:26 spec.kubernetes.version: 1.36 is not a text | Write it in full, such as 1.37.3.'],
+    ['4:26 spec.kubernetes.version: 1.36 is not a string | Write it in full, such as 1.37.3.'],
   ],
   [
     'a cluster name that cannot be a file name',
@@ -260,7 +260,7 @@ const PROBLEMS: [string, string, string[]][] = [
       '4:23 spec.network.podCidr: "10.244.0.0" has no prefix length | For instance 10.244.0.0/24.',
       '4:48 spec.network.serviceCidr: "10.96.0.0/33" is not an IPv4 network | Write address/prefix, such as 10.244.0.0/16.',
       '4:74 spec.network.nodeCidrs[0]: "fd00::/64" is an IPv6 network, and Slipway builds IPv4 clusters only',
-      '4:87 spec.network.nodeCidrs[1]: "10.0.0.1/24" has address bits behind its prefix | Write 10.0.0.0/24.',
+      '4:87 spec.network.nodeCidrs[1]: "10.0.0.1/24" has host bits set | Write 10.0.0.0/24.',
       '4:100 spec.network.nodeCidrs[2]: "10.0.0.0/24,fd00::/64" is more than one network; dual-stack clusters are not supported',
       '4:125 spec.network.nodeCidrs[3]: "127.0.0.0/8" lies in a range that is reserved (loopback)',
       '4:138 spec.network.nodeCidrs[4]: "169.254.0.0/16" lies in a range that is reserved (link-local)',
@@ -276,16 +276,16 @@ const PROBLEMS: [string, string, string[]][] = [
     'nodes in the network of pods',
     spec('network: { podCidr: 10.1.0.0/16, nodeCidrs: [10.0.0.0/8] }'),
     [
-      '4:48 spec.network.nodeCidrs[0]: 10.0.0.0/8 overlaps podCidr, 10.1.0.0/16 | Choose another podCidr; packets to these nodes would go astray.',
-      '4:48 spec.network.nodeCidrs[0]: 10.0.0.0/8 overlaps serviceCidr, 10.96.0.0/16 | Choose another serviceCidr; packets to these nodes would go astray.',
+      '4:48 spec.network.nodeCidrs[0]: 10.0.0.0/8 overlaps podCidr, 10.1.0.0/16 | Choose another podCidr; packets to these nodes would be misrouted.',
+      '4:48 spec.network.nodeCidrs[0]: 10.0.0.0/8 overlaps serviceCidr, 10.96.0.0/16 | Choose another serviceCidr; packets to these nodes would be misrouted.',
     ],
   ],
   [
     'a host in the network of services',
     fileOf([CONTROL, '{ address: 10.96.3.4 }', '{ address: node-3, privateAddress: 10.244.0.3 }']),
     [
-      '4:18 spec.hosts[1].address: 10.96.3.4 lies in serviceCidr, 10.96.0.0/16 | Choose another serviceCidr; packets to this host would go astray.',
-      '5:42 spec.hosts[2].privateAddress: 10.244.0.3 lies in podCidr, 10.244.0.0/16 | Choose another podCidr; packets to this host would go astray.',
+      '4:18 spec.hosts[1].address: 10.96.3.4 is inside serviceCidr, 10.96.0.0/16 | Choose another serviceCidr; packets to this host would be misrouted.',
+      '5:42 spec.hosts[2].privateAddress: 10.244.0.3 is inside podCidr, 10.244.0.0/16 | Choose another podCidr; packets to this host would be misrouted.',
     ],
   ],
   [
@@ -295,43 +295,43 @@ const PROBLEMS: [string, string, string[]][] = [
       'network: { nodeCidrs: [10.0.0.0/24] }',
     ),
     [
-      '4:18 spec.hosts[1].address: 192.0.2.1 is in none of nodeCidrs (10.0.0.0/24), so firewalls would not let it in | Add its network to nodeCidrs, or a privateAddress that lies in them.',
-      '5:44 spec.hosts[2].privateAddress: 172.16.0.1 is in none of nodeCidrs (10.0.0.0/24), so firewalls would not let it in | Add its network to nodeCidrs.',
+      '4:18 spec.hosts[1].address: 192.0.2.1 is in none of nodeCidrs (10.0.0.0/24), so firewalls would block it | Add its network to nodeCidrs, or a privateAddress inside one of them.',
+      '5:44 spec.hosts[2].privateAddress: 172.16.0.1 is in none of nodeCidrs (10.0.0.0/24), so firewalls would block it | Add its network to nodeCidrs.',
     ],
   ],
   [
     'a service network that is too large',
     spec('network: { serviceCidr: 10.96.0.0/11 }'),
     [
-      '4:27 spec.network.serviceCidr: 10.96.0.0/11 has a size that does not work: the API server takes no service network larger than /12 | Use a size from /12 to /24, such as 10.96.0.0/16.',
+      '4:27 spec.network.serviceCidr: 10.96.0.0/11 has a size that does not work: the API server accepts no service network larger than /12 | Use a size from /12 to /24, such as 10.96.0.0/16.',
     ],
   ],
   [
     'a service network that is too small',
     spec('network: { serviceCidr: 10.96.0.0/25 }'),
     [
-      '4:27 spec.network.serviceCidr: 10.96.0.0/25 has a size that does not work: a service network smaller than /24 soon has no address left | Use a size from /12 to /24, such as 10.96.0.0/16.',
+      '4:27 spec.network.serviceCidr: 10.96.0.0/25 has a size that does not work: a service network smaller than /24 soon runs out of addresses | Use a size from /12 to /24, such as 10.96.0.0/16.',
     ],
   ],
   [
     'a podCidr of fewer than four parts, with leases in etcd',
     fileOf([control(1)], 'network: { podCidr: 10.244.0.0/23, flannel: { store: etcd } }'),
     [
-      '4:23 spec.network.podCidr: 10.244.0.0/23 in parts of /24 has room for 0 nodes where flannel keeps its leases in etcd, and there are 1 | podCidr cannot be changed later: use a larger one, such as 10.244.0.0/22.',
+      '4:23 spec.network.podCidr: 10.244.0.0/23 split into subnets of /24 has room for 0 nodes when flannel keeps its leases in etcd, and there are 1 | podCidr cannot be changed later: use a larger one, such as 10.244.0.0/22.',
     ],
   ],
   [
     'as many nodes as podCidr has parts, with leases in etcd',
     fileOf([control(1), control(2), control(3), '{ address: 10.0.0.4 }'], 'network: { podCidr: 10.244.0.0/22, flannel: { store: etcd } }'),
     [
-      '7:23 spec.network.podCidr: 10.244.0.0/22 in parts of /24 has room for 3 nodes where flannel keeps its leases in etcd, and there are 4 | podCidr cannot be changed later: use a larger one, such as 10.244.0.0/20.',
+      '7:23 spec.network.podCidr: 10.244.0.0/22 split into subnets of /24 has room for 3 nodes when flannel keeps its leases in etcd, and there are 4 | podCidr cannot be changed later: use a larger one, such as 10.244.0.0/20.',
     ],
   ],
   [
     'more nodes than podCidr has room for',
     fileOf([control(1), control(2), control(3), '{ address: 10.0.0.4 }', '{ address: 10.0.0.5 }'], 'network: { podCidr: 10.244.0.0/22 }'),
     [
-      '8:23 spec.network.podCidr: 10.244.0.0/22 in parts of /24 has room for 4 nodes, and there are 5 | podCidr cannot be changed later: use a larger one, such as 10.244.0.0/20.',
+      '8:23 spec.network.podCidr: 10.244.0.0/22 split into subnets of /24 has room for 4 nodes, and there are 5 | podCidr cannot be changed later: use a larger one, such as 10.244.0.0/20.',
     ],
   ],
   [
@@ -344,7 +344,9 @@ const PROBLEMS: [string, string, string[]][] = [
   [
     'a part for each node that is too small a part',
     spec('network: { podCidr: 172.0.0.0/11, nodeCidrMaskSize: 28 }'),
-    ['4:55 spec.network.nodeCidrMaskSize: /28 is too small a part of 172.0.0.0/11: at most 16 bits may lie between them | Use 27 or less.'],
+    [
+      '4:55 spec.network.nodeCidrMaskSize: /28 is too small a part of 172.0.0.0/11: the prefix lengths may differ by at most 16 | Use 27 or less.',
+    ],
   ],
   [
     'an mtu that the backend does not have',
@@ -365,7 +367,7 @@ const PROBLEMS: [string, string, string[]][] = [
     'an endpoint among the pods',
     spec('api: { endpoint: { host: 10.244.0.1 } }'),
     [
-      "4:28 spec.api.endpoint.host: 10.244.0.1 lies in podCidr, 10.244.0.0/16 | The load balancer must be outside of the cluster's own networks.",
+      "4:28 spec.api.endpoint.host: 10.244.0.1 is inside podCidr, 10.244.0.0/16 | The load balancer must be outside of the cluster's own networks.",
     ],
   ],
   [
@@ -401,7 +403,7 @@ const PROBLEMS: [string, string, string[]][] = [
     spec('artifacts: { overrides: { containered: go, runc: { bundle: a.bundle } } }'),
     [
       '4:29 spec.artifacts.overrides.containered: there is no field "containered" here | Did you mean containerd?',
-      '4:52 spec.artifacts.overrides.runc.mirror: is missing; it must be a text',
+      '4:52 spec.artifacts.overrides.runc.mirror: is missing; it must be a string',
       '4:54 spec.artifacts.overrides.runc.bundle: there is no field "bundle" here | Fields here: mirror, user, insecure.',
     ],
   ],
@@ -409,20 +411,20 @@ const PROBLEMS: [string, string, string[]][] = [
     'a source of its own beside a bundle',
     spec('artifacts: { source: { bundle: a.bundle }, overrides: { etcd: go } }'),
     [
-      '4:65 spec.artifacts.overrides.etcd: with a bundle, everything comes from the bundle | Name the source where the bundle is made: what slipway bundle create finds in the cluster file goes into it.',
+      '4:65 spec.artifacts.overrides.etcd: with a bundle, everything comes from the bundle | Set the source when you create the bundle: slipway bundle create reads it from the cluster file.',
     ],
   ],
   [
     'a mirror with a password',
     spec('artifacts: { source: { mirror: "https://me:secret@example.com" } }'),
-    ['4:34 spec.artifacts.source.mirror: the URL has a user name or password in it, which everybody who sees this file could read'],
+    ['4:34 spec.artifacts.source.mirror: the URL has a user name or password in it, which anyone who sees this file could read'],
   ],
   [
     'mirrors whose bytes anybody on the way could change',
     spec('artifacts: { source: { mirror: "http://10.0.0.5:8080" }, overrides: { runc: { mirror: "http://m.example.com" } } }'),
     [
-      '4:34 spec.artifacts.source.mirror: http://10.0.0.5:8080 is not encrypted: whoever is on the way can change the programs that hosts run as root | Use https; or, on a network that you trust, add insecure: true.',
-      '4:89 spec.artifacts.overrides.runc.mirror: http://m.example.com is not encrypted: whoever is on the way can change the programs that hosts run as root | Use https; or, on a network that you trust, add insecure: true.',
+      '4:34 spec.artifacts.source.mirror: http://10.0.0.5:8080 is not encrypted: an attacker on the network path can change the programs that hosts run as root | Use https; or, on a network that you trust, add insecure: true.',
+      '4:89 spec.artifacts.overrides.runc.mirror: http://m.example.com is not encrypted: an attacker on the network path can change the programs that hosts run as root | Use https; or, on a network that you trust, add insecure: true.',
     ],
   ],
   [
@@ -438,7 +440,7 @@ const PROBLEMS: [string, string, string[]][] = [
       'backup: { to: [/var/lib/slipway/backups, /var/lib/slipway-backups], recipients: [age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj] }',
     ),
     [
-      '4:18 spec.backup.to[0]: /var/lib/slipway/backups lies in a directory that slipway reset and slipway remove delete | Name another one, such as /var/backups/slipway, and move the backups there.',
+      '4:18 spec.backup.to[0]: /var/lib/slipway/backups is inside a directory that slipway reset and slipway remove delete | Name another one, such as /var/backups/slipway, and move the backups there.',
     ],
   ],
   [
@@ -462,8 +464,8 @@ const PROBLEMS: [string, string, string[]][] = [
     'numbers that YAML would spell otherwise',
     host('labels: { a: 1.30, 010: 007 }'),
     [
-      '3:73 spec.hosts[0].labels.a: 1.30 is not a text | Put it in quotes: "1.30".',
-      '3:84 spec.hosts[0].labels.010: 007 is not a text | Put it in quotes: "007".',
+      '3:73 spec.hosts[0].labels.a: 1.30 is not a string | Put it in quotes: "1.30".',
+      '3:84 spec.hosts[0].labels.010: 007 is not a string | Put it in quotes: "007".',
     ],
   ],
   [
@@ -475,7 +477,7 @@ const PROBLEMS: [string, string, string[]][] = [
     `--${flag} for etcd`,
     spec(`components: { etcd: { args: { ${flag}: a } } }`),
     [
-      `4:33 spec.components.etcd.args.${flag}: etcd cannot be given --${flag}: other parts of the cluster would not follow | Remove it: the members of etcd and their names follow from spec.hosts.`,
+      `4:33 spec.components.etcd.args.${flag}: etcd cannot be given --${flag}: other components would not use the new value | Remove it: etcd members and their names are derived from spec.hosts.`,
     ],
   ]),
   [
@@ -507,8 +509,8 @@ const PROBLEMS: [string, string, string[]][] = [
       '4:36 spec.components.kubelet.args.--v: the key "--v" begins with a dash | Write v.',
       '4:44 spec.components.kubelet.args["a=b"]: the key "a=b" has a value in it | Write a: b.',
       '4:54 spec.components.kubelet.args["a b"]: the key "a b" is not the name of a flag',
-      '4:67 spec.components.kubelet.args.d: "e\\nf" has a line break, which a flag cannot carry',
-      '4:78 spec.components.kubelet.args.g: null is not allowed here | Allowed: a text, a number, true or false.',
+      '4:67 spec.components.kubelet.args.d: "e\\nf" has a line break, which a flag cannot contain',
+      '4:78 spec.components.kubelet.args.g: null is not allowed here | Allowed: a string, a number, true or false.',
     ],
   ],
   [
@@ -539,14 +541,14 @@ const PROBLEMS: [string, string, string[]][] = [
     'a stub domain that has the Services in it',
     spec('addons: { coredns: { stubDomains: { local: [10.0.0.53], corp.example.com: [10.0.0.53] } } }'),
     [
-      '4:39 spec.addons.coredns.stubDomains.local: pods would ask these name servers for Services too, whose domain is cluster.local | Use a domain that neither is in it nor has it in itself.',
+      '4:39 spec.addons.coredns.stubDomains.local: pods would query these name servers for Services too, whose domain is cluster.local | Use a domain that is neither inside it nor a parent of it.',
     ],
   ],
   [
     'a Corefile beside what it replaces',
     spec('addons:', '  coredns:', '    forwarders: [192.0.2.53]', '    corefile: ".:1053 {\\n health\\n ready\\n}"'),
     [
-      '6:19 spec.addons.coredns.forwarders: cannot stand beside corefile, which is the whole configuration | Write it into the Corefile, or leave corefile out.',
+      '6:19 spec.addons.coredns.forwarders: cannot be combined with corefile, which is the whole configuration | Write it into the Corefile, or remove corefile.',
     ],
   ],
   ...(
@@ -554,11 +556,11 @@ const PROBLEMS: [string, string, string[]][] = [
       ['Corefile', 'has no server block', 'Write the whole text, or { file: PATH }.'],
       [
         '.:53 {\\n health\\n ready\\n}',
-        'has no server block on port 1053, where the Service sends what pods ask',
+        'has no server block on port 1053, where the Service sends DNS queries',
         'Write the block as .:1053 { ... }.',
       ],
-      ['.:1053 {\\n health\\n}', 'has no plugin ready, which the kubelet asks whether the pod is well', 'Write a line with ready.'],
-      ['.:1053 {\\n proxy . 192.0.2.53\\n}', 'has the plugin proxy, which CoreDNS 1.5.0 has removed', 'Write forward in its place.'],
+      ['.:1053 {\\n health\\n}', 'has no plugin ready, which the kubelet uses to probe the pod', 'Write a line with ready.'],
+      ['.:1053 {\\n proxy . 192.0.2.53\\n}', 'has the plugin proxy, which CoreDNS 1.5.0 has removed', 'Write forward instead.'],
       [
         '.:1053 {\\n kubernetes {\\n ttl 30\\n upstream\\n }\\n}',
         'has upstream in kubernetes, which CoreDNS 1.7.0 has removed',
@@ -566,20 +568,20 @@ const PROBLEMS: [string, string, string[]][] = [
       ],
       [
         '.:1053 {\\n kubernetes {\\n }\\n transfer {\\n }\\n}',
-        'has no plugin health, which the kubelet asks whether the pod is well',
+        'has no plugin health, which the kubelet uses to probe the pod',
         'Write a line with health.',
       ],
-      ['.:1053 {\\n health :8081\\n ready\\n}', 'has health on port 8081, and the kubelet asks on 8080', 'Write health :8080.'],
-      ['.:1053 {\\n health\\n ready :8182\\n}', 'has ready on port 8182, and the kubelet asks on 8181', 'Write ready :8181.'],
+      ['.:1053 {\\n health :8081\\n ready\\n}', 'has health on port 8081, but the kubelet probes port 8080', 'Write health :8080.'],
+      ['.:1053 {\\n health\\n ready :8182\\n}', 'has ready on port 8182, but the kubelet probes port 8181', 'Write ready :8181.'],
       ...['corp.example:53', 'a.example b.example', 'dns://corp.example'].map(
         (keys) =>
           [
             `.:1053 {\\n health\\n ready\\n forward . 127.0.0.1:5353\\n}\\n${keys} {\\n forward . 192.0.2.53\\n}`,
-            `has the server block ${keys} on port 53, where no question arrives`,
+            `has the server block ${keys} on port 53, which receives no queries`,
             'Write its zones with :1053.',
           ] as const,
       ),
-      ['.:1053 {\\n health {\\n ready\\n}', 'has a brace without its other half', undefined],
+      ['.:1053 {\\n health {\\n ready\\n}', 'has an unmatched brace', undefined],
     ] as const
   ).map(([text, complaint, hint]): [string, string, string[]] => [
     `a Corefile that ${complaint}`,
@@ -634,28 +636,28 @@ const WARNINGS: [string, string, string[]][] = [
     'no worker',
     fileOf(['{ address: 10.0.0.1, roles: [control-plane] }']),
     [
-      '2:3 NO_WORKER spec.hosts: no host has the role worker, so ordinary pods would find no place | Add worker to the roles of a host: roles: [control-plane, worker].',
+      '2:3 NO_WORKER spec.hosts: no host has the role worker, so ordinary pods cannot be scheduled | Add worker to the roles of a host: roles: [control-plane, worker].',
     ],
   ],
   [
     'host keys that are not checked',
     spec('ssh: { hostKeys: off }'),
     [
-      '4:20 HOST_KEYS_OFF spec.ssh.hostKeys: off means that anybody on the way to the host can take its place, and will be given its secrets | Use strict or accept-new.',
+      '4:20 HOST_KEYS_OFF spec.ssh.hostKeys: off means that an attacker on the network path can impersonate the host and receive its secrets | Use strict or accept-new.',
     ],
   ],
   [
     'host keys of one host that are not checked',
     host('ssh: { hostKeys: off }'),
     [
-      '3:77 HOST_KEYS_OFF spec.hosts[0].ssh.hostKeys: off means that anybody on the way to the host can take its place, and will be given its secrets | Use strict or accept-new.',
+      '3:77 HOST_KEYS_OFF spec.hosts[0].ssh.hostKeys: off means that an attacker on the network path can impersonate the host and receive its secrets | Use strict or accept-new.',
     ],
   ],
   [
     'a user who cannot become root',
     spec('ssh: { user: admin, become: none }'),
     [
-      '4:31 NOT_ROOT spec.ssh.become: admin logs in and becomes nobody else, but installing needs root | Write become: sudo, or user: root.',
+      '4:31 NOT_ROOT spec.ssh.become: admin logs in without privilege escalation, but installing needs root | Write become: sudo, or user: root.',
     ],
   ],
   [
@@ -670,14 +672,14 @@ const WARNINGS: [string, string, string[]][] = [
     'labels on a host that is not a node',
     fileOf([CONTROL, '{ address: 10.0.0.2, roles: [etcd], labels: { a: b } }']),
     [
-      '4:43 NOT_A_NODE spec.hosts[1].labels: this host runs only etcd and is not a node, so nothing can carry them | Remove labels, or add a role.',
+      '4:43 NOT_A_NODE spec.hosts[1].labels: this host runs only etcd and is not a node, so they have no effect | Remove labels, or add a role.',
     ],
   ],
   [
     'a pod network that is full',
     fileOf([control(1), '{ address: 10.0.0.2 }'], 'network: { podCidr: 10.244.0.0/23 }'),
     [
-      '5:23 POD_CIDR_FULL spec.network.podCidr: 10.244.0.0/23 in parts of /24 has room for 2 nodes, and there are 2: none can join | podCidr cannot be changed later: use a larger one, such as 10.244.0.0/21.',
+      '5:23 POD_CIDR_FULL spec.network.podCidr: 10.244.0.0/23 split into subnets of /24 has room for 2 nodes, and there are 2: none can join | podCidr cannot be changed later: use a larger one, such as 10.244.0.0/21.',
     ],
   ],
   [
@@ -698,7 +700,7 @@ const WARNINGS: [string, string, string[]][] = [
     'a host in the domain of the services',
     fileOf([CONTROL, '{ address: db.cluster.local }']),
     [
-      '4:18 CLUSTER_DOMAIN_SHADOWS spec.hosts[1].address: db.cluster.local lies in clusterDomain, cluster.local, where pods find only services | Use another clusterDomain, or the IP address of the host.',
+      '4:18 CLUSTER_DOMAIN_SHADOWS spec.hosts[1].address: db.cluster.local is inside clusterDomain, cluster.local, where pods find only services | Use another clusterDomain, or the IP address of the host.',
     ],
   ],
   [
@@ -712,7 +714,7 @@ const WARNINGS: [string, string, string[]][] = [
     'a mirror whose bytes anybody on the way could change',
     spec('artifacts: { source: { mirror: "http://10.0.0.5:8080", insecure: true } }'),
     [
-      '4:34 MIRROR_INSECURE spec.artifacts.source.mirror: http://10.0.0.5:8080 is not encrypted: whoever is on the way can change the programs that hosts run as root | Keep cluster.lock in version control: what it knows cannot be changed.',
+      '4:34 MIRROR_INSECURE spec.artifacts.source.mirror: http://10.0.0.5:8080 is not encrypted: an attacker on the network path can change the programs that hosts run as root | Keep cluster.lock in version control: the artifacts that it pins cannot be tampered with.',
     ],
   ],
 ];
@@ -781,7 +783,7 @@ test('a thousand hosts fit into a network that is made for them', () => {
   );
   expect(parseCluster(fileOf(hosts, 'network: { podCidr: 10.0.0.0/12, serviceCidr: 10.96.0.0/16 }'), 'c').cluster.hosts).toHaveLength(1000);
   expect(problemsOf(fileOf(hosts))).toEqual([
-    '2:3 spec.network.podCidr: 10.244.0.0/16 in parts of /24 has room for 256 nodes, and there are 1000 | podCidr cannot be changed later: use a larger one, such as 10.240.0.0/13.',
+    '2:3 spec.network.podCidr: 10.244.0.0/16 split into subnets of /24 has room for 256 nodes, and there are 1000 | podCidr cannot be changed later: use a larger one, such as 10.240.0.0/13.',
   ]);
 });
 
@@ -813,7 +815,7 @@ test.each([
 test('the API server keeps its objects where Slipway looks for them', () => {
   const at = (prefix: string): string => flagged('kube-apiserver', `etcd-prefix: "${prefix}"`);
   for (const prefix of ['/other', '/registry/a', ''])
-    expect(problemsOf(at(prefix))).toEqual([expect.stringContaining('under /registry alone')]);
+    expect(problemsOf(at(prefix))).toEqual([expect.stringContaining('only under /registry')]);
   for (const prefix of ['/registry', '/registry/', 'registry']) expect(warningsOf(at(prefix))).toEqual([]);
 });
 
@@ -828,7 +830,7 @@ test('kubelets that ask for serving certificates are warned of, unless the contr
 test('an audit log is where the API server may write', () => {
   const at = (path: string): string => flagged('kube-apiserver', `audit-log-path: "${path}"`);
   for (const path of ['/var/log/audit.log', '/var/log/kubernetes-audit.log', '/var/log/kubernetes/../audit.log', 'audit.log'])
-    expect(problemsOf(at(path))).toEqual([expect.stringContaining('may write nowhere but in /var/log/kubernetes')]);
+    expect(problemsOf(at(path))).toEqual([expect.stringContaining('can write only to /var/log/kubernetes')]);
   for (const path of ['/var/log/kubernetes/api.log', '-', '']) expect(warningsOf(at(path))).toEqual([]);
 });
 
@@ -866,12 +868,12 @@ test.each([
   ['runtime: { registryMirrors: [{ registry: .., endpoints: ["https://a.example"] }] }', 'is not the name of a registry'],
   [
     'addons: { coredns: { corefile: ".:1053 {\\n health\\n ready\\n kubernetes other.local in-addr.arpa {\\n }\\n}" } }',
-    'has Services in other.local, and pods ask for them in cluster.local',
+    'serves Services in other.local, but pods look them up in cluster.local',
   ],
   ['components: { kube-proxy: { args: { proxy-mode: ipvs } } }', 'Write it as spec.network.proxy.mode'],
   ['components: { kubelet: { args: { cluster-domain: a.local } } }', 'Write it as spec.network.clusterDomain'],
   ['components: { flanneld: { args: { public-ip: 10.0.0.1 } } }', 'privateAddress of each host'],
-  ['backup: { schedule: " " }', 'is not a time as systemd writes it'],
+  ['backup: { schedule: " " }', 'is not a systemd calendar expression'],
 ])('what cannot work is refused: %s', (line, problem) => {
   expect(problemsOf(spec(line))).toContainEqual(expect.stringContaining(problem));
 });

@@ -171,7 +171,7 @@ describe('the protocol', () => {
 
   test.each([
     ['nothing', 'Last login: today\n', 'the host printed no facts'],
-    ['a part', output('bookworm').slice(0, 3000), 'the host stopped in the middle of its facts'],
+    ['a part', output('bookworm').slice(0, 3000), 'the facts from the host are incomplete'],
   ])('refuses %s', (_, stdout, message) => {
     expect.assertions(3);
     try {

@@ -50,7 +50,7 @@ describe('a lock', () => {
       await expect(withLock(file, { wait: false, what: 'lab "x"' }, () => Promise.resolve())).rejects.toMatchObject({
         code: 'LAB_BUSY',
         category: 'locked',
-        message: 'another run is at work on lab "x"',
+        message: 'another run is working on lab "x"',
       });
     });
   });

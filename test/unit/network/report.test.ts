@@ -56,7 +56,7 @@ w-2        ok    ok   -    0.0 s
 
 tried: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld
 
-prod: 6 of 6 ways between 3 hosts are free (1.2 s)`);
+prod: 6 of 6 paths between 3 hosts are open (1.2 s)`);
   });
 
   test('has the ports that are blocked, sizes that do not pass, what is not known, and below it the way out', () => {
@@ -80,17 +80,17 @@ w-2        ok    udp/8472            -         +2.3 s
 tried: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld
 
 FAIL  cp-1 does not reach w-1 on tcp port 10250 (kubelet): nothing arrives
-      next: Let tcp 10250 in on w-1 from cp-1, and through whatever filters between them (security groups too). iptables-save and nft list ruleset show a host’s own rules.
+      next: Allow tcp 10250 on w-1 from cp-1, and in any firewall between them (including security groups). iptables-save and nft list ruleset show a host’s own rules.
 FAIL  cp-1 and w-2 do not reach w-1 on udp port 8472 (flanneld): nothing arrives
-      next: Let udp 8472 in on w-1 from cp-1 and w-2, and through whatever filters between them (security groups too). iptables-save and nft list ruleset show a host’s own rules.
+      next: Allow udp 8472 on w-1 from cp-1 and w-2, and in any firewall between them (including security groups). iptables-save and nft list ruleset show a host’s own rules.
 
-prod: 2 of 6 ways between 3 hosts are free (1.2 s)`);
+prod: 2 of 6 paths between 3 hosts are open (1.2 s)`);
   });
 
   test('of many hosts has only those with trouble', () => {
     const context = large(40);
     expect(text(report(context))).toBe(
-      'tried: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld\n\nprod: 1640 of 1640 ways between 41 hosts are free (1.2 s)',
+      'tried: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld\n\nprod: 1640 of 1640 paths between 41 hosts are open (1.2 s)',
     );
     const made = report(context, { state: ({ to }) => (to === 'w-7' ? { state: 'blocked', why: 'nothing arrives' } : {}) });
     const lines = text(made).split('\n');
