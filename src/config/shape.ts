@@ -82,6 +82,7 @@ function allowedBy(shape: JsonSchema): string[] {
   const types = Array.isArray(shape.type) ? shape.type : [shape.type ?? ''];
   return types.map(
     (type) =>
-      ({ string: 'a string', number: 'a number', integer: 'a whole number', boolean: 'true or false', array: 'a list' })[type] ?? 'a mapping',
+      ({ string: 'a string', number: 'a number', integer: 'a whole number', boolean: 'true or false', array: 'a list' })[type] ??
+      'a mapping',
   );
 }

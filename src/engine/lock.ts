@@ -124,7 +124,10 @@ function lockFailed(host: string, answer: string): SlipwayError {
   if (answer === 'lapsed') return lapsed(host);
   const [why, hint] =
     answer === 'busy'
-      ? ['a command from an earlier run is still running', `let it finish, or stop it: fuser -v ${RUN}/steps on the host names its processes`]
+      ? [
+          'a command from an earlier run is still running',
+          `let it finish, or stop it: fuser -v ${RUN}/steps on the host names its processes`,
+        ]
       : [answer.replace(/^\w+ /, '').trim(), `check ${RUN} on the host: it must be writable by root, and flock must be installed`];
   return new SlipwayError(`the lock on ${host} could not be taken: ${why}`, {
     code: 'LOCK_FAILED',

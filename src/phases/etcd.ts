@@ -254,15 +254,12 @@ function refuseFoundingAgain(context: Context): void {
   const [served] = kept.filter((host) => stateOf(context, host).files[HAS_SERVED] !== undefined);
   const survivor = served ?? (nodesThatHadApi(context).length > 0 ? unread[0] : undefined);
   if (survivor === undefined || kept.length + unread.length >= quorumOf(members.length)) return;
-  throw new SlipwayError(
-    `etcd data was lost on ${list(newcomers.map(({ name }) => name))}: too few members are left`,
-    {
-      code: 'ETCD_SILENT',
-      category: 'refused',
-      where: { host: newcomers[0]!.name },
-      hint: `recover from a surviving member: slipway restore --from-member ${survivor.name}; or restore a backup`,
-    },
-  );
+  throw new SlipwayError(`etcd data was lost on ${list(newcomers.map(({ name }) => name))}: too few members are left`, {
+    code: 'ETCD_SILENT',
+    category: 'refused',
+    where: { host: newcomers[0]!.name },
+    hint: `recover from a surviving member: slipway restore --from-member ${survivor.name}; or restore a backup`,
+  });
 }
 
 /** All members were installed anew. Kubelets end every pod that their API does not know. Throws ETCD_DATA_GONE (refused). */

@@ -25,8 +25,7 @@ const FLANNELD = 'flanneld.service';
 export const reconnect: Phase<Context> = {
   id: 'reconnect',
   title: 'Reconnect nodes and pods',
-  summary:
-    'Restarts containerd and flanneld where something that they create at startup is missing, and reconnects running pods.',
+  summary: 'Restarts containerd and flanneld where something that they create at startup is missing, and reconnects running pods.',
   plan(context) {
     const observer = observerOf(context);
     const steps = plannedHosts(context)

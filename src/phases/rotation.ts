@@ -17,7 +17,8 @@ import { tellingStep } from './steps/tell-anew.ts';
 export const rotation: Phase<Context> = {
   id: 'rotation',
   title: 'In-cluster objects',
-  summary: 'Encrypts everything in etcd with the new key before the old one is dropped, and has the API servers republish their trusted CAs.',
+  summary:
+    'Encrypts everything in etcd with the new key before the old one is dropped, and has the API servers republish their trusted CAs.',
   plan(context) {
     const observer = observerOf(context);
     if (observer === undefined) return [];

@@ -135,8 +135,7 @@ async function refuseNoAuthority(name: Authority, certificate: X509Certificate, 
       `its key is ${keyWords(certificate.publicKey)}`,
       'daemons and clients of a cluster all accept RSA from 2048 bits, and the curves P-256, P-384 and P-521',
     );
-  if (Date.parse(certificate.validFrom) > now)
-    refuse(`it is not valid before ${certificate.validFrom}`, 'check the clock of this machine');
+  if (Date.parse(certificate.validFrom) > now) refuse(`it is not valid before ${certificate.validFrom}`, 'check the clock of this machine');
   if (endOf(certificate) <= now) refuse(`it expired on ${certificate.validTo}`, another);
 }
 

@@ -166,9 +166,7 @@ const step = z
     change: z
       .string()
       .exactOptional()
-      .describe(
-        'Steps with the same one are one script on their host, and are rolled back together if the last one’s health check fails.',
-      ),
+      .describe('Steps with the same one are one script on their host, and are rolled back together if the last one’s health check fails.'),
     effect: z.string().exactOptional().describe('How the change affects users of the cluster.'),
     deletes: z
       .array(
@@ -187,10 +185,7 @@ const step = z
       .describe('Shell text that changes nothing and prints what the step would change in the cluster, as a unified diff.'),
     accompanies: z.literal(true).exactOptional().describe('It is planned because of other steps, and never alone: a wait after a restart.'),
     undoes: z.array(z.string()).exactOptional().describe('Ids of earlier steps whose work it takes away: the host forgets them.'),
-    wanted: z
-      .string()
-      .exactOptional()
-      .describe('Digest of its desired state, as recorded on the host, if that is not all of the action.'),
+    wanted: z.string().exactOptional().describe('Digest of its desired state, as recorded on the host, if that is not all of the action.'),
     needs: z.array(z.string()).describe('Ids of steps of this plan that must be done before.'),
     action: z.discriminatedUnion('kind', Object.values(actions) as unknown as Actions).describe('What is done, by kind.'),
     diff: z

@@ -85,7 +85,13 @@ function findingsOf({ spec: { replicas: wanted }, status }: z.infer<typeof deplo
   if (available === 0) return [failing([], what, more)];
   if (updatedReplicas < replicas)
     return CRASHES.test(evidence)
-      ? [failing([], 'the new pods of the Deployment coredns exit immediately, possibly because of a Corefile error; the old pods still respond', more)]
+      ? [
+          failing(
+            [],
+            'the new pods of the Deployment coredns exit immediately, possibly because of a Corefile error; the old pods still respond',
+            more,
+          ),
+        ]
       : [warning([], 'the new pods of the Deployment coredns have not yet replaced the old ones', more)];
   return available < wanted ? [warning([], what, { evidence })] : [];
 }

@@ -50,13 +50,9 @@ export const dns: VerifyCheck = {
         .flatMap(({ answer }) => answer.split(' '))
         .map((found) => {
           const [domain, address] = found.split('=') as [string, string];
-          return warning(
-            node,
-            `every name under ${domain} resolves to ${address}, and pods search that domain first for external names`,
-            {
-              hint: `remove ${domain} from the "search" line in /etc/resolv.conf on the host; this takes effect for new pods`,
-            },
-          );
+          return warning(node, `every name under ${domain} resolves to ${address}, and pods search that domain first for external names`, {
+            hint: `remove ${domain} from the "search" line in /etc/resolv.conf on the host; this takes effect for new pods`,
+          });
         }),
     );
     return verdict([...findings, ...taken], { message: `from ${count(calls.length, 'node')}` });

@@ -22,8 +22,7 @@ export const encryption: VerifyCheck = {
       flagReplacing(cluster, 'encryption-key') !== undefined
         ? 'in your own --encryption-provider-config, the first provider for secrets must not be identity; then rewrite all Secrets'
         : 'kube-apiserver needs --encryption-provider-config: slipway apply restores it; then rewrite all Secrets';
-    if (/^k8s/m.test(said))
-      return verdict([failing([], 'a new Secret is stored in etcd unencrypted', { hint })], { message: '' });
+    if (/^k8s/m.test(said)) return verdict([failing([], 'a new Secret is stored in etcd unencrypted', { hint })], { message: '' });
     return verdict(
       [
         failing(trial.observer, 'the test Secret cannot be read from etcd', {

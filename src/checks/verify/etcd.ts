@@ -74,9 +74,7 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
         : [...memberFindings(context, views), ...statusFindings(views[0]?.statuses ?? [])]),
     ];
     if (views.length === 0 && findings.length === 0)
-      findings.push(
-        warning([], 'no control plane returns the etcd member list', { hint: 'see the host and API server checks' }),
-      );
+      findings.push(warning([], 'no control plane returns the etcd member list', { hint: 'see the host and API server checks' }));
     const size = Math.max(0, ...(views[0]?.statuses ?? []).map(({ Status }) => Status.dbSize));
     return verdict(findings, {
       message: `${count(views[0]?.members.length ?? hosts.length, 'member')}, ${Math.ceil(size / 2 ** 20)} MiB`,

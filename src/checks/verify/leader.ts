@@ -97,7 +97,8 @@ function leaseFindings(context: CheckContext, component: Leading): VerifyFinding
   const lease = leaseOf(context);
   const hint = `journalctl -u ${component} on the host shows details`;
   if (!lease) return [failing([], `${component} has no leader: its lease was never acquired`, { hint })];
-  if (lease.holder === '') return [failing([], `${component} has no leader: the last one released its lease when it was stopped`, { hint })];
+  if (lease.holder === '')
+    return [failing([], `${component} has no leader: the last one released its lease when it was stopped`, { hint })];
   if (lease.age > leaseSeconds(context.cluster, component) || lease.lost)
     return [failing([], `${component} has no leader: ${holderOf(context)!} last renewed its lease ${lease.age} s ago`, { hint })];
   return [];

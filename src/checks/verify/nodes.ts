@@ -53,10 +53,7 @@ function judge(context: VerifyContext, registered: Nodes | undefined): CheckResu
     const { name } = host;
     const version = versionOf(host);
     const node = registered.get(name);
-    if (!node)
-      return [
-        failing(name, 'the node is not registered', { hint: 'the kubelet registers its node: see the units check' }),
-      ];
+    if (!node) return [failing(name, 'the node is not registered', { hint: 'the kubelet registers its node: see the units check' })];
     const ready =
       node.ready === 'True'
         ? []

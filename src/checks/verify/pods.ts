@@ -51,8 +51,7 @@ export const pods: VerifyCheck = {
       return verdict([warning([], `${PULLS}, so all checks that need the smoke test are skipped`, { hint })], { message: '' });
     }
     if (trial.observer === undefined) {
-      const hint =
-        refusals.find(([pattern]) => pattern.test(trial.evidence ?? ''))?.[1] ?? 'see the API server and etcd checks';
+      const hint = refusals.find(([pattern]) => pattern.test(trial.evidence ?? ''))?.[1] ?? 'see the API server and etcd checks';
       return verdict([failing([], trial.problem ?? 'the smoke test did not run', { hint, evidence: trial.evidence })], { message: '' });
     }
     const findings = Object.entries(trial.pods).flatMap(([node, { problem }]) => (problem === undefined ? [] : [findingOf(node, problem)]));

@@ -32,11 +32,9 @@ ${KUBECTL} -n ${quote(namespace)} get pods -l app=scheduled --request-timeout=10
       const refused = /nodes are available/.test(why);
       return verdict(
         [
-          failing(
-            [],
-            refused ? `no node accepts a pod: ${why.replace(/^Pending */, '')}` : 'the pod of a Deployment is not scheduled',
-            { hint: refused ? 'check the nodes: kubectl describe nodes' : whoDoesIt('kube-scheduler') },
-          ),
+          failing([], refused ? `no node accepts a pod: ${why.replace(/^Pending */, '')}` : 'the pod of a Deployment is not scheduled', {
+            hint: refused ? 'check the nodes: kubectl describe nodes' : whoDoesIt('kube-scheduler'),
+          }),
         ],
         { message: '' },
       );

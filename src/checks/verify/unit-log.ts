@@ -149,7 +149,10 @@ const signs: readonly Sign[] = [
   { pattern: /swap/i, hint: 'swap is on: swapoff -a, and take it out of /etc/fstab' },
   // Its fence has killed it, not the kernel.
   { pattern: /the API server starts when it does/, hint: 'fix etcd: the API server then starts automatically' },
-  { pattern: /status=137|signal=?9|killed, status=9|oom[- ]kill/i, hint: 'it was killed, possibly for lack of memory: dmesg | grep -i oom' },
+  {
+    pattern: /status=137|signal=?9|killed, status=9|oom[- ]kill/i,
+    hint: 'it was killed, possibly for lack of memory: dmesg | grep -i oom',
+  },
   {
     pattern: /127\.0\.0\.1:2379.*(?:refused|deadline)|(?:refused|deadline).*127\.0\.0\.1:2379/i,
     hint: 'etcd on this host does not answer: systemctl status etcd',

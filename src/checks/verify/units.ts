@@ -89,7 +89,9 @@ function judge(host: Host, names: readonly string[], { before, after, logs }: Lo
 
 const notLoaded = (host: Host, name: string, unit: UnitActivity | undefined): VerifyFinding =>
   isUp(unit)
-    ? failing(host.name, `${name} is running but could not restart: it is masked, or its unit file is missing`, { hint: 'slipway repair fixes it' })
+    ? failing(host.name, `${name} is running but could not restart: it is masked, or its unit file is missing`, {
+        hint: 'slipway repair fixes it',
+      })
     : failing(host.name, `${name} is not installed`, { hint: 'slipway apply installs it' });
 
 /** Beside a unit that is down itself they are not worth a word. */

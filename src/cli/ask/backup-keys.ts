@@ -52,10 +52,7 @@ export async function askPassphrase(kind: 'new' | 'known', { options, io, of = '
     return given;
   }
   if (!io.interactive || !options.input)
-    throw refuse(
-      `cannot prompt for the passphrase of ${what}: there is no terminal`,
-      `Set ${variable}${kind === 'new' ? otherwise : ''}`,
-    );
+    throw refuse(`cannot prompt for the passphrase of ${what}: there is no terminal`, `Set ${variable}${kind === 'new' ? otherwise : ''}`);
   const passphrase = await askSecret(io, `Passphrase of ${what}:`);
   if (passphrase === '') throw refuse('an empty passphrase protects nothing', 'Run the command again.');
   if (kind === 'new' && (await askSecret(io, 'The same again:')) !== passphrase)

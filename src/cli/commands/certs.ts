@@ -92,9 +92,7 @@ export const useCa: Handler = async ({ args: [name], options: given }, io) => {
       return ending(session, { finish: { kind: 'unchanged' }, options, io }, () => `${ca} signs for the ${authority} CA.`);
     const { finish, waitsFor, refused } = rotated;
     return ending(session, { finish, options, io, waitsFor }, (took) =>
-      [waitsFor ? firstOf(waitsFor, took) : `${ca} signs for the ${authority} CA, after ${took}.`, ...newKubeconfigs(refused)].join(
-        '\n',
-      ),
+      [waitsFor ? firstOf(waitsFor, took) : `${ca} signs for the ${authority} CA, after ${took}.`, ...newKubeconfigs(refused)].join('\n'),
     );
   });
 };

@@ -134,7 +134,9 @@ export const documents = {
   Run: kind('Run', {
     cluster,
     command: text.describe('The command, such as apply.'),
-    result: z.enum(['changed', 'unchanged', 'declined']).describe('unchanged: there was nothing to do. declined: the user did not confirm.'),
+    result: z
+      .enum(['changed', 'unchanged', 'declined'])
+      .describe('unchanged: there was nothing to do. declined: the user did not confirm.'),
     hosts: texts.describe('The hosts that were changed.'),
     steps: z.int().describe('How many steps were done.'),
     pending: z.int().optional().describe('Other steps that the cluster file requires, left for slipway apply.'),
@@ -260,10 +262,7 @@ export const documents = {
         days: z.int().optional().describe('Whole days from now; negative when it has expired.'),
         renewedBy: when('The kubelet renews this certificate automatically by then').optional(),
         ca: text.optional().describe('For a CA that Slipway did not create: the name in its certificate.'),
-        signsElsewhere: z
-          .boolean()
-          .optional()
-          .describe('For such a CA: its certificates are signed externally, where its key is kept.'),
+        signsElsewhere: z.boolean().optional().describe('For such a CA: its certificates are signed externally, where its key is kept.'),
       }),
     ).describe('Sorted by expiry, earliest first.'),
     unread: many(z.strictObject({ host: text, message: text })).describe('Hosts that could not be read, and why.'),

@@ -40,7 +40,10 @@ export async function ending(
   if (finish.kind === 'declined') return exitCodes.aborted;
   lastWords(io, `${words(seconds(ms))}\n`);
   if (pending)
-    lastWords(io, `The cluster file requires ${count(pending, 'more step')}, which ${pending === 1 ? 'is' : 'are'} left to slipway apply.\n`);
+    lastWords(
+      io,
+      `The cluster file requires ${count(pending, 'more step')}, which ${pending === 1 ? 'is' : 'are'} left to slipway apply.\n`,
+    );
   return exitCodes.ok;
 }
 

@@ -83,7 +83,9 @@ function turnLines(plan: Plan, paint: Paint): string[] {
     plan.steps.filter(({ change, effect }) => change === undefined && effect !== undefined),
     ({ effect }) => effect!,
   );
-  const outages = [...atOnce].map(([effect, steps]) => `Simultaneously on ${paint('cyan', several(steps.map(({ host }) => host)))}: ${effect}.`);
+  const outages = [...atOnce].map(
+    ([effect, steps]) => `Simultaneously on ${paint('cyan', several(steps.map(({ host }) => host)))}: ${effect}.`,
+  );
   const turns = turnsOf(plan);
   if (turns.length === 0) return outages.length === 0 ? [] : ['', ...outages];
   return [

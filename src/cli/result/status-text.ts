@@ -19,7 +19,9 @@ export function statusText({ report, problem, comparison }: ClusterState, { pain
   const more = [
     ...report.hosts.flatMap((host) => notReadText(host, { paint, told: first?.next })),
     ...otherProblems(report, others).map((each) => (typeof each === 'string' ? each : problemText(each, paint))),
-    ...report.hosts.flatMap(({ name, owed }) => (owed === undefined ? [] : [`${name} has been out of sync with the cluster file ${debtText(owed)}`])),
+    ...report.hosts.flatMap(({ name, owed }) =>
+      owed === undefined ? [] : [`${name} has been out of sync with the cluster file ${debtText(owed)}`],
+    ),
     ...report.hosts.flatMap((host) =>
       host.units.flatMap(({ name, why }) => (why === undefined ? [] : [`${host.name}: ${name} is not running; ${why}`])),
     ),
@@ -67,10 +69,7 @@ function otherProblems({ hosts, problems }: ClusterStatus, others: readonly Prob
     return !known;
   });
   const more = about.length - causes.length;
-  return [
-    ...causes,
-    ...(more === 0 ? [] : [`${more} more ${more === 1 ? 'problem' : 'problems'} on the same hosts: see slipway verify.`]),
-  ];
+  return [...causes, ...(more === 0 ? [] : [`${more} more ${more === 1 ? 'problem' : 'problems'} on the same hosts: see slipway verify.`])];
 }
 
 function rowOf({ name, roles, node, version = '-', units, summary, certificates, error }: HostStatus, paint: Paint): string[] {
@@ -116,6 +115,6 @@ function driftText({ drift, pending, notCompared }: Comparison, columns: number)
       : table([['HOST', 'TO REPAIR', 'BECAUSE'], ...drift.map(({ host, found, repair }) => [host, repair, found])], columns),
     ...(drift.length > 0 ? ['', 'slipway repair does this, and nothing else.'] : []),
     ...(notCompared.length > 0 ? [`Could not check ${notCompared.join(', ')} for drift.`] : []),
-    ...(pending !== undefined && pending > 0 ? [`${pending} steps that the cluster file requires are pending: see slipway plan.`] : []),
+    ...(pending !== undefined && pending > 0 ? [`${count(pending, 'step')} pending from the cluster file: see slipway plan.`] : []),
   ].join('\n');
 }

@@ -153,7 +153,13 @@ const mirrorsEncrypted: Rule = {
         message: `${mirror} is not encrypted: an attacker on the network path can change the programs that hosts run as root${user === undefined ? '' : ', and read the password'}`,
       };
       return insecure
-        ? [{ ...problem, hint: 'Keep cluster.lock in version control: the artifacts that it pins cannot be tampered with.', warning: 'MIRROR_INSECURE' }]
+        ? [
+            {
+              ...problem,
+              hint: 'Keep cluster.lock in version control: the artifacts that it pins cannot be tampered with.',
+              warning: 'MIRROR_INSECURE',
+            },
+          ]
         : [{ ...problem, hint: 'Use https; or, on a network that you trust, add insecure: true.' }];
     }),
 };

@@ -20,8 +20,7 @@ import { drainStep, readyStep, uncordonStep } from '../steps/step-ids.ts';
 export const drainNodes: Phase<Context> = {
   id: 'drain-nodes',
   title: 'Drain nodes',
-  summary:
-    'Drains each node before a minor upgrade of its kubelet, and uncordons it afterwards.',
+  summary: 'Drains each node before a minor upgrade of its kubelet, and uncordons it afterwards.',
   plan(context) {
     const observer = observerOf(context);
     const nodes = registeredNodes(context);

@@ -128,8 +128,7 @@ const wayOutWithoutEtcd = ({ version, wanted, mixed }: Mismatch): string =>
 function wayOut({ version, wanted, mixed }: Mismatch): string {
   if (semver.gt(wanted, version))
     return `slipway upgrade --to ${wanted} upgrades the cluster; to leave it as it is, write version: ${version} to the cluster file`;
-  if (mixed)
-    return `an upgrade did not finish: slipway upgrade --to ${version} resumes it, slipway upgrade --rollback rolls it back`;
+  if (mixed) return `an upgrade did not finish: slipway upgrade --to ${version} resumes it, slipway upgrade --rollback rolls it back`;
   return `write version: ${version} to the cluster file; slipway upgrade --rollback rolls back the last upgrade`;
 }
 

@@ -15,7 +15,10 @@ export function refuseUngated(steps: readonly Step[]): void {
     .filter(([name, change]) => name !== undefined && has(change, 'unit') && !has(change, 'wait'))
     .map(([, change]) => change[0]!.host);
   if (hosts.length > 0)
-    throw needed(ready.id, `running components on ${several(hosts)} would be restarted without a health check, and not rolled back on failure`);
+    throw needed(
+      ready.id,
+      `running components on ${several(hosts)} would be restarted without a health check, and not rolled back on failure`,
+    );
 }
 
 /**

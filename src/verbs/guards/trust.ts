@@ -25,15 +25,12 @@ export function refuseUntrusted(steps: readonly Step[], context: Context): void 
     .filter((host) => missingTrust(context, host).some((id) => !planned.has(id)))
     .map(({ name }) => name);
   if (outdated.length === 0) return;
-  throw new SlipwayError(
-    `${list(outdated)} ${outdated.length === 1 ? 'does' : 'do'} not yet trust the certificates now issued to hosts`,
-    {
-      code: 'TRUST_OUTDATED',
-      category: 'refused',
-      where: outdated.length === 1 ? { host: outdated[0]! } : {},
-      hint: 'an older version installed the cluster: run slipway apply once on all hosts; nothing is interrupted',
-    },
-  );
+  throw new SlipwayError(`${list(outdated)} ${outdated.length === 1 ? 'does' : 'do'} not yet trust the certificates now issued to hosts`, {
+    code: 'TRUST_OUTDATED',
+    category: 'refused',
+    where: outdated.length === 1 ? { host: outdated[0]! } : {},
+    hint: 'an older version installed the cluster: run slipway apply once on all hosts; nothing is interrupted',
+  });
 }
 
 /** The steps that would tell running servers of a host whom to accept. */

@@ -66,6 +66,9 @@ function accessKey(bytes: Buffer, where: Where): Buffer {
       'It needs three lines: [default], aws_access_key_id = ..., aws_secret_access_key = ...',
     );
   if (valueOf('aws_session_token') !== undefined)
-    throw refuse('this access key is a temporary session key and will expire', 'Create a long-lived key for a user with no other permissions.');
+    throw refuse(
+      'this access key is a temporary session key and will expire',
+      'Create a long-lived key for a user with no other permissions.',
+    );
   return Buffer.from(`${id}\n${secret}\n`);
 }
