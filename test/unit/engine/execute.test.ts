@@ -333,7 +333,7 @@ describe('a script that does not do its work is a failure', () => {
     const steps = [step('a/1', 'echo a1 >>log')];
     writeFileSync(join(shell('a').root, 'run/stop'), '');
     expect(failed(await play(steps))).toEqual([
-      { id: 'a/1', message: 'a was told by somebody else to stop (/run/slipway/stop)', begun: false },
+      { id: 'a/1', message: 'a received an external request to stop (/run/slipway/stop)', begun: false },
     ]);
   });
 

@@ -85,7 +85,7 @@ test('is lost when its script is ended on the host', async () => {
     info,
   );
   while (lock.lost() === undefined) await delay(10);
-  expect(lock.lost()).toMatchObject({ code: 'LOCK_LOST', message: expect.stringContaining('was ended there') });
+  expect(lock.lost()).toMatchObject({ code: 'LOCK_LOST', message: expect.stringContaining('the process that held it was terminated') });
   await lock.release();
 });
 

@@ -107,7 +107,7 @@ test('what is refused while another run is at work on a host is refused for that
   });
   const other = await takeLock(hosts['a']!, { ...lock, operator: 'you@there' });
   await expect(runPipeline(refusing).finally(() => other.release())).rejects.toThrow(
-    `somebody else is at work on a: you@there runs "${lock.verb}" since ${lock.since}`,
+    `another run holds the lock on a: you@there runs "${lock.verb}" since ${lock.since}`,
   );
   await expect(runPipeline(refusing)).rejects.toBe(refused);
 });
@@ -137,7 +137,7 @@ describe('a host without steps that the plan relies on', () => {
     );
     await expect(running).rejects.toMatchObject({
       message: expect.stringContaining('1 step is done'),
-      errors: [{ code: 'LOCK_LOST', message: expect.stringContaining('a is not restarted while b may be away') }],
+      errors: [{ code: 'LOCK_LOST', message: expect.stringContaining('a is not restarted while b may be down') }],
     });
     expect(existsSync(join(root, 'restarted'))).toBe(false);
   });

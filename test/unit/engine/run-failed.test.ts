@@ -30,7 +30,7 @@ describe('a run that failed', () => {
         code: 'REMOTE_CONNECTION_LOST',
         host: 'a',
         message: 'the connection to a was lost (read ECONNRESET), in the middle of: a/x; a/y',
-        hint: 'What was under way there may or may not have finished. Run the same command again: it looks at the host first.',
+        hint: 'The operation in progress may or may not have finished. Run the same command again: it checks the host first.',
       },
       {
         code: 'REMOTE_CONNECTION_LOST',
@@ -58,7 +58,7 @@ describe('a run that failed', () => {
         code: 'DISK_FULL',
         message: `could not a/step: no space left in ${place}`,
         host: 'a',
-        hint: 'make room on a (df -h and df -i there show what is full), then run the same command again',
+        hint: 'free disk space on a (df -h and df -i there show what is full), then run the same command again',
       },
     ]);
   });

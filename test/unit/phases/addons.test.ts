@@ -191,7 +191,7 @@ describe('metrics-server', () => {
       ),
     ).toEqual([
       ...Array.from({ length: 3 }, () => 'deliver image-metrics-server 0.9.0'),
-      ...Array.from({ length: 3 }, () => 'import the image registry.k8s.io/metrics-server/metrics-server:v0.9.0, to stay'),
+      ...Array.from({ length: 3 }, () => 'import and pin the image registry.k8s.io/metrics-server/metrics-server:v0.9.0'),
       'give metrics-server its certificate',
       'apply metrics-server',
     ]);

@@ -20,7 +20,7 @@ describe('scheduled backups', () => {
   test('are set up on hosts of etcd, and once', () => {
     const steps = planned('daily');
     expect(new Set(steps.map(({ host }) => host))).toEqual(new Set(['cp-1']));
-    expect(steps.at(-1)!.summary).toBe('start the timer of its backups');
+    expect(steps.at(-1)!.summary).toBe('start the backup timer');
     expect(planned('daily', running(statesAfter(steps, {})))).toEqual([]);
   });
 

@@ -84,7 +84,7 @@ describe('packages of a bundle', () => {
       );
       return said;
     };
-    const warning = [expect.stringContaining('no haproxy for the system of w-1 is to be had from a.bundle')];
+    const warning = [expect.stringContaining('no haproxy for the operating system of w-1 in a.bundle')];
     expect(await warnings([packages])).toEqual([]);
     expect(await warnings([{ ...packages, files: { 'socat.deb': 'a'.repeat(64) } }])).toEqual(warning);
     expect(await warnings([])).toEqual(warning);

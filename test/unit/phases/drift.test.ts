@@ -208,7 +208,11 @@ describe('drift', () => {
       hosts: { 'cp-1': (state) => ({ ...state, probes: { ...state.probes, objects: [state.probes['objects'], ...edited].join('\n') } }) },
     });
     expect(stepsOf(context).map(({ summary: words, reason, preview }) => [words, reason, preview?.includes('kubectl')])).toEqual([
-      ['apply CoreDNS again, over what somebody changed: data.Corefile of ConfigMap kube-system/coredns', 'changed by kubectl-edit', true],
+      [
+        'apply CoreDNS again, overwriting external changes: data.Corefile of ConfigMap kube-system/coredns',
+        'changed by kubectl-edit',
+        true,
+      ],
     ]);
     expect(stepsOf(context)[0]!.action).toMatchObject({ script: expect.stringContaining('rollout restart deployment coredns;') });
     // With another wish in the cluster file it is for apply, which names it too.
@@ -221,7 +225,7 @@ describe('drift', () => {
     };
     expect(stepsOf(both)).toEqual([]);
     expect(makePlan(apply, both, both.states).steps.map(({ summary: words }) => words)).toContainEqual(
-      'apply CoreDNS again, over what somebody changed: data.Corefile of ConfigMap kube-system/coredns',
+      'apply CoreDNS again, overwriting external changes: data.Corefile of ConfigMap kube-system/coredns',
     );
   });
 
@@ -259,7 +263,7 @@ describe('drift', () => {
         'operator/issue-certificates/w-1: to be done',
         'w-1/api-endpoint/file/etc/kubernetes/pki/api-endpoint.key: new content, known after issue',
         'w-1/api-endpoint/file/etc/kubernetes/pki/api-endpoint.crt: missing',
-        'w-1/api-endpoint/reload: if need be, after this: write /etc/kubernetes/pki/api-endpoint.key',
+        'w-1/api-endpoint/reload: if needed, after: write /etc/kubernetes/pki/api-endpoint.key',
       ],
     ],
     ['a masked unit', unit('kube-proxy.service', { loaded: false, masked: true }), ['w-1/kube-proxy/unit: is masked']],
@@ -323,7 +327,7 @@ describe('drift', () => {
       const now = '  components: { kubelet: { args: { v: 3 } } }';
       const context = cluster({ then: '', now, hosts: { 'w-2': unit('kubelet.service', { active }) } });
       const steps = stepsOf(context);
-      expect(steps.map(({ summary }) => summary)).toEqual([`start kubelet.service, which is ${active}, with the settings that it has`]);
+      expect(steps.map(({ summary }) => summary)).toEqual([`start kubelet.service, which is ${active}, with its current settings`]);
       expect(makePlan(apply, context, context.states).steps.map(({ id }) => id)).toContain('w-2/kubelet/unit');
     },
   );
@@ -411,7 +415,7 @@ describe('drift', () => {
       const context = cluster({ hosts: { 'cp-1': told('nodes', tainted) } });
       expect(drift(context)).toEqual([]);
       expect(makePlan(apply, context, context.states).steps).toMatchObject([
-        { summary: 'set labels and taints of w-2, and take off gpu:NoSchedule', reason: 'not done' },
+        { summary: 'set labels and taints of w-2, and remove gpu:NoSchedule', reason: 'not done' },
       ]);
     });
 
@@ -479,19 +483,19 @@ describe('drift', () => {
     expect(() => refuseLostMembers(anew)).not.toThrow();
     const known = anew.states['cp-1']!.probes['nodes']!;
     const lost = cluster({ hosts: { 'cp-1': () => ({ ...emptyState, probes: { nodes: known } }) } });
-    expect(() => refuseLostMembers(lost)).toThrow('cp-1 was installed anew');
+    expect(() => refuseLostMembers(lost)).toThrow('cp-1 was reinstalled');
   });
 
   test('an empty etcd is refused under nodes that have no flanneld', () => {
     const hosts = { 'cp-1': () => emptyState, 'w-1': unit('flanneld.service', { enabled: false }), 'w-2': () => emptyState };
-    expect(() => stepsOf(cluster({ hosts }))).toThrow('an empty cluster would end all pods on w-1');
+    expect(() => stepsOf(cluster({ hosts }))).toThrow('an empty cluster would terminate all pods on w-1');
   });
 
   test('the only member of etcd that was installed anew founds no empty cluster under the nodes', () => {
     expect(() => stepsOf(cluster({ hosts: { 'cp-1': () => emptyState } }))).toThrow(
       expect.objectContaining({
         code: 'ETCD_DATA_GONE',
-        message: 'no data of etcd are left on cp-1: an empty cluster would end all pods on w-1 and w-2',
+        message: 'no etcd data is left on cp-1: an empty cluster would terminate all pods on w-1 and w-2',
       }),
     );
   });

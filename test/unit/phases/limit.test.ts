@@ -36,7 +36,7 @@ describe('a limited plan', () => {
     expect(stepsOf(limit).flatMap(({ host, summary: words }) => (host === 'operator' ? [words] : []))).toEqual([
       "make 6 certificate authorities, 6 shared secrets and the cluster's id",
       expect.stringMatching(/^issue \d certificates for w-1 /),
-      expect.stringMatching(/^fetch \d+ artefacts/),
+      expect.stringMatching(/^fetch \d+ artifacts/),
     ]);
   });
 
@@ -170,7 +170,7 @@ describe('gathering with a limit', () => {
   test('fails for one whose name the others need, and says how to do without it', async () => {
     const named = clusterOf();
     const cluster = { ...named, hosts: named.hosts.map((host) => ({ ...host, named: host.name !== 'cp-1' })) };
-    const hint = 'Is it up? To do without it, write its name and privateAddress to its line of the cluster file.';
+    const hint = 'Is it up? To continue without it, add its name and privateAddress to its entry in the cluster file.';
     await expect(asking(['w-1'], down('cp-1'), { cluster }).result).rejects.toMatchObject({ hint });
     await expect(asking(undefined, down('cp-1'), { cluster, without: 'skipping' }).result).rejects.toMatchObject({ hint });
     await expect(asking(undefined, down('cp-1'), { cluster }).result).rejects.toMatchObject({ hint: 'Is it up?' });

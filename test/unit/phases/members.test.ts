@@ -172,7 +172,7 @@ esac; }`;
     const refused: object = expect.objectContaining({
       code: 'ETCD_SPLIT',
       category: 'refused',
-      message: 'there are two etcds: one answers on w-1, and another on cp-1',
+      message: 'there are two etcd clusters: one responds on w-1, and another on cp-1',
     });
     expect(() => etcdSteps(split)).toThrow(refused);
     expect(() => etcdSteps({ ...old, states: { ...old.states, 'w-1': old.states['cp-1']! } })).not.toThrow();
@@ -305,8 +305,8 @@ describe('a join while a member of etcd is down', () => {
     await expect(check(joining, two)).resolves.toBeUndefined();
     await expect(check(withGone(joining), two)).rejects.toMatchObject({
       code: 'QUORUM_AT_RISK',
-      message: 'w-2 cannot be added to etcd while cp-9 does not answer',
-      hint: expect.stringMatching(/3 of its 3 answer.*slipway remove cp-9 --dead/),
+      message: 'w-2 cannot be added to etcd while cp-9 does not respond',
+      hint: expect.stringMatching(/3 of its 3 respond.*slipway remove cp-9 --dead/),
     });
   });
 
@@ -349,7 +349,7 @@ describe('a single member of etcd', () => {
 
   test('whose host has another address is told so, and keeps its data', () => {
     const context = moved('10.9.9.9');
-    expect(told(context)).toMatchObject([{ summary: 'tell etcd the address of cp-1', needs: ['cp-1/etcd/unit'] }]);
+    expect(told(context)).toMatchObject([{ summary: 'update the address of cp-1 in etcd', needs: ['cp-1/etcd/unit'] }]);
     expect(etcdSteps(context).filter(({ id }) => /forget|add-/.test(id))).toEqual([]);
   });
 
@@ -390,10 +390,10 @@ describe('a removal', () => {
       false,
       'without w-1 etcd would have 1 healthy member of 2, and needs 2',
     ],
-    ['a dead one of three, with another down', all, 'w-2', ['cp-1'], true, 'etcd takes no changes: 1 of its 3 members answer, and 2 must'],
-    ['a dead one that answers', all, 'w-2', all, true, 'w-2 is not dead: its member of etcd answers'],
+    ['a dead one of three, with another down', all, 'w-2', ['cp-1'], true, 'etcd has no quorum: 1 of its 3 members respond, and 2 must'],
+    ['a dead one that answers', all, 'w-2', all, true, 'w-2 is not dead: its etcd member responds'],
     ['a healthy one of two', ['cp-1', 'w-1'], 'w-1', ['cp-1', 'w-1'], false, ''],
-    ['a dead one of two', ['cp-1', 'w-1'], 'w-1', ['cp-1'], true, 'etcd takes no changes: 1 of its 2 members answer, and 2 must'],
+    ['a dead one of two', ['cp-1', 'w-1'], 'w-1', ['cp-1'], true, 'etcd has no quorum: 1 of its 2 members respond, and 2 must'],
     ['one that is no member any more', ['cp-1', 'w-1'], 'w-2', ['cp-1', 'w-1'], true, ''],
   ])('of %s', (_, members, leaving, healthy, dead, expected) => {
     expect(refusal(controlPlanes(members, { limit: [leaving] }), healthy, dead)).toBe(expected);
@@ -404,7 +404,9 @@ describe('a removal', () => {
   });
 
   test('of the only host on which etcd answers is refused: nobody would take its member out', () => {
-    expect(refusal(controlPlanes(['w-2', 'cp-1', 'w-1'], { limit: ['w-2'] }), all)).toMatch(/^etcd answers on no control plane that stays/);
+    expect(refusal(controlPlanes(['w-2', 'cp-1', 'w-1'], { limit: ['w-2'] }), all)).toMatch(
+      /^etcd does not respond on any remaining control plane/,
+    );
   });
 
   test('of all control planes is refused', () => {

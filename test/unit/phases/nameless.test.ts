@@ -23,7 +23,7 @@ describe('workers without a name in the cluster file, which were not read', () =
   };
 
   test('are not left behind by a reset of the only control plane', () => {
-    expect(() => cautions(context, new Set())).toThrow(`the whole cluster goes, and ${first!.address} would stay behind`);
+    expect(() => cautions(context, new Set())).toThrow(`destroys the whole cluster, and ${first!.address} would be orphaned`);
   });
 
   test('are away when their nodes are', () => {

@@ -191,7 +191,9 @@ describe('a drain that failed', () => {
     )!;
     expect(explained.code).toBe('DRAIN_FAILED');
     expect(explained.evidence.split('\n')).toEqual([expect.stringContaining('budget one'), expect.stringContaining('default/bare')]);
-    expect(explained.hint).toMatch(/^w-1 stays cordoned, and nothing else was done to it: .*budgets.*--force.*kubectl uncordon w-1/);
+    expect(explained.hint).toMatch(
+      /^w-1 stays cordoned, and nothing else was done to it: .*PodDisruptionBudgets.*--force.*kubectl uncordon w-1/,
+    );
   });
 
   test('keeps what the API server said of a pod under two budgets, whatever else is left', () => {
@@ -202,7 +204,7 @@ describe('a drain that failed', () => {
       expect.stringContaining('shop/web-1 has more than one PodDisruptionBudget'),
       expect.stringContaining('default/slow'),
     ]);
-    expect(explained.hint).toMatch(/leave each pod one budget.*--force/);
+    expect(explained.hint).toMatch(/give each pod only one PodDisruptionBudget.*--force/);
   });
 
   test('for another reason is told in the words of kubectl, and not with --force', () => {
@@ -222,7 +224,7 @@ describe('a drain that failed', () => {
     };
     expect(explained(false)).toMatchObject({
       evidence: expect.stringMatching(/^default\/slow .* until 2999\S+$/),
-      hint: expect.stringMatching(/: wait until their time is over, .*--force, which leaves them a second/),
+      hint: expect.stringMatching(/: wait until their grace period ends, .*--force, which gives them one second/),
     });
     expect(explained(true)).toMatchObject({
       evidence: expect.stringMatching(/^default\/over .*\ndefault\/slow /),

@@ -56,7 +56,7 @@ function said(limit: readonly string[], situation: Situation): string[] {
   }
 }
 
-const counted = 'etcd goes on counting it as one of its 3 members';
+const counted = 'etcd still counts it as one of its 3 members';
 const node = 'it is a node of the running cluster, which loses its pods at once';
 
 describe('a reset of some hosts', () => {
@@ -78,13 +78,13 @@ describe('a reset of some hosts', () => {
       'one whose etcd runs, where none can be asked',
       ['w-2'],
       { members: [], ready: [], etcd: ['w-2'] },
-      ['w-2: etcd runs there, and no control plane that answers tells whether the others have a quorum without it'],
+      ['w-2: etcd runs there, and no reachable control plane reports whether the others have a quorum without it'],
     ],
     [
       'the only control plane',
       ['cp-1'],
       { members: ['cp-1'], controlPlanes: ['cp-1'] },
-      ['refused: with cp-1 the whole cluster goes, and w-1, w-2 would stay behind in it'],
+      ['refused: resetting cp-1 destroys the whole cluster, and w-1, w-2 would be orphaned'],
     ],
     ['all hosts but a dead one', ['cp-1', 'w-1'], { members: ['cp-1'], controlPlanes: ['cp-1'], ready: ['cp-1', 'w-1'] }, []],
     ['all hosts by their names', all, {}, []],

@@ -45,7 +45,7 @@ function refusal(context: Context, othersAreGone = false): string | undefined {
 describe('a restore from one member', () => {
   test('takes nobody for gone who cannot be reached', () => {
     const context = lost({ 'cp-1': DATA, 'w-1': undefined, 'w-2': undefined });
-    expect(refusal(context)).toBe('RESTORE_UNREACHABLE w-1 and w-2 cannot be reached from here, which is not to say that they are gone');
+    expect(refusal(context)).toBe('RESTORE_UNREACHABLE w-1 and w-2 cannot be reached from here, which does not mean that they are gone');
     expect(refusal(context, true)).toBeUndefined();
   });
 

@@ -144,10 +144,10 @@ describe('flanneld with its leases in etcd', () => {
 });
 
 test.each([
-  ['ce ce w', ['cp-1', 'w-1'], 'the API is away for some seconds'],
-  ['ce e e', ['cp-1', 'w-1'], 'the API is away for some seconds'],
-  ['ce e e', ['w-1'], 'the API goes on answering'],
-  ['ce ce ce', ['w-1'], 'the API goes on answering'],
+  ['ce ce w', ['cp-1', 'w-1'], 'the API is unavailable for a few seconds'],
+  ['ce e e', ['cp-1', 'w-1'], 'the API is unavailable for a few seconds'],
+  ['ce e e', ['w-1'], 'the API stays available'],
+  ['ce ce ce', ['w-1'], 'the API stays available'],
 ])('in "%s" a restart of etcd on %j means that %s', (layout, limit, effect) => {
   const steps = stepsOf(apply, { ...changing(laidOut(layout), laidOut(layout, FLAGS)), limit });
   expect(steps.find(({ id }) => id === 'w-1/etcd/unit')!.effect).toBe(effect);
@@ -162,8 +162,8 @@ describe('a limit', () => {
     };
 
   test.each([
-    ['ce ce ce', 'cp-1', 'cp-1 cannot be installed without w-1 and w-2: a new etcd answers when most of its members run (2 of 3)'],
-    ['c e w', 'cp-1', 'cp-1 cannot be installed without w-1: a new etcd answers when most of its members run (1 of 1)'],
+    ['ce ce ce', 'cp-1', 'cp-1 cannot be installed without w-1 and w-2: a new etcd cluster needs a majority of its members (2 of 3)'],
+    ['c e w', 'cp-1', 'cp-1 cannot be installed without w-1: a new etcd cluster needs a majority of its members (1 of 1)'],
     ['ce w w', 'w-1', 'w-1 cannot be installed without cp-1: a node needs a control plane'],
   ])('of the bare hosts "%s" is refused %s alone', (layout, host, message) => {
     expect(check(laidOut(layout), host)).toThrow(expect.objectContaining({ code: 'FOUNDERS_LEFT_OUT', message }));

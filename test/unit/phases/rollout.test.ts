@@ -285,7 +285,7 @@ describe('a member of etcd', () => {
     expect(() => check(away('w-2'))).toThrow(
       expect.objectContaining({
         code: 'QUORUM_AT_RISK',
-        message: 'etcd on cp-1 cannot be restarted while w-2 does not answer',
+        message: 'etcd on cp-1 cannot be restarted while w-2 does not respond',
         hint: expect.stringContaining('etcd has 3 members and needs 2: bring w-2 back'),
       }),
     );
@@ -353,9 +353,9 @@ describe('nodes that serve', () => {
     const context = nodes(flags);
     const text = planText(makePlan(apply, context, context.states), { paint: (_, words) => words, details: false });
     expect(text).toContain(`
-What serves is changed in turns, each when all before it serve again:
-  control-plane: cp-1; the API is away for some seconds
-  node: cp-1, then w-1 and w-2; pods go on running
+Rolling update (each host must be healthy before the next one starts):
+  control-plane: cp-1; the API is unavailable for a few seconds
+  node: cp-1, then w-1 and w-2; pods keep running
 `);
   });
 
@@ -416,7 +416,7 @@ What serves is changed in turns, each when all before it serve again:
     const restarts = plan.steps.filter(({ id }) => id.endsWith('/flanneld/unit'));
     expect(restarts.map(({ change, lane, needs }) => [change, lane, onHosts(needs)])).toEqual(HOSTS.map(() => [undefined, 'main', []]));
     expect(planText(plan, { paint: (_, words) => words, details: false })).toContain(
-      'At once on cp-1, w-1 and w-2: pods on different nodes do not reach each other until all have the new backend.',
+      'Simultaneously on cp-1, w-1 and w-2: pods on different nodes do not reach each other until all have the new backend.',
     );
   });
 

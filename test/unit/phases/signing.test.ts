@@ -71,7 +71,7 @@ describe('an authority that signs elsewhere', () => {
       expect.objectContaining({
         code: 'CERTIFICATES_UNSIGNED',
         category: 'refused',
-        message: '2 certificates must be signed where the authority has its key: cp-1/etcd-server, cp-1/etcd-peer',
+        message: '2 certificates must be signed where the CA key is kept: cp-1/etcd-server, cp-1/etcd-peer',
       }),
     );
   });

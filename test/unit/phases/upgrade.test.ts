@@ -102,7 +102,7 @@ describe('an upgrade', () => {
 
   test('of a patch leaves the pods where they are', () => {
     const patch = stepsOf(going('1.36.1', '1.36.3'));
-    expect(patch.find(({ id }) => id === 'w-1/kubelet/unit')?.effect).toBe('pods go on running');
+    expect(patch.find(({ id }) => id === 'w-1/kubelet/unit')?.effect).toBe('pods keep running');
     expect(patch.filter(({ phase }) => phase === 'drain-nodes')).toEqual([]);
   });
 });
@@ -400,7 +400,7 @@ describe('a node that an upgrade has left behind', () => {
     const steps = stepsOf(behind(version));
     expect(steps.filter(({ phase }) => phase === 'drain-nodes').map(({ summary }) => summary)).toEqual([
       'cordon and drain w-1',
-      'let w-1 take pods again',
+      'uncordon w-1',
     ]);
     expect(isBehind(steps, 'w-1/kubelet/unit', 'cp-1/drain-nodes/drain-w-1')).toBe(true);
   });

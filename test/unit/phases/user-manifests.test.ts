@@ -104,7 +104,7 @@ describe('manifests of the cluster file', () => {
       line.replace('"f:data":{}', '"f:data":{".":{}}'),
     );
     expect(planned(context, ...edited).map(({ summary: words }) => words)).toEqual([
-      'apply 3 objects of spec.addons.manifests, over what somebody changed: data.a of ConfigMap plain',
+      'apply 3 objects of spec.addons.manifests, overwriting external changes: data.a of ConfigMap plain',
     ]);
   });
 
@@ -140,14 +140,14 @@ describe('manifests of the cluster file', () => {
       { ...context, manifests: manifests(`apiVersion: v1\nkind: List\nitems: [${item}]`) },
       `owner ${JSON.stringify(edit)}`,
     );
-    expect(steps[0]!.summary).toBe('apply the object of spec.addons.manifests, over what somebody changed: data.a of Secret keys');
+    expect(steps[0]!.summary).toBe('apply the object of spec.addons.manifests, overwriting external changes: data.a of Secret keys');
     expect(JSON.stringify(steps)).not.toContain(SECRET);
   });
 
   test.each(['default', 'kube-system', 'kube-public', 'kube-node-lease', 'shop'])('do not take the needed Namespace %s along', (name) => {
     const rest = manifests(object('Secret', 'keys', 'shop'));
     const prune = planned({ ...context, manifests: rest }, recorded('Namespace', name)).at(-1)!;
-    expect(prune.summary).toBe(`keep and forget what left spec.addons.manifests but is still needed: Namespace ${name}`);
+    expect(prune.summary).toBe(`keep but stop tracking objects that left spec.addons.manifests and are still needed: Namespace ${name}`);
     expect((prune.action as ScriptAction).script).toContain("LEFT=''\n");
   });
 
@@ -158,7 +158,7 @@ describe('manifests of the cluster file', () => {
     const lamps = definition('lamps.example.com', { group: 'example.com', names: { kind: 'Lamp' } });
     const pruned = (name: string, ...texts: string[]) =>
       planned({ ...context, deleteData: true, manifests: manifests(...texts) }, definition(name)).at(-1)!.summary;
-    expect(pruned('lamps.example.com', lamp)).toMatch(/^keep and forget /);
+    expect(pruned('lamps.example.com', lamp)).toMatch(/^keep but stop tracking /);
     expect(pruned('lamps.example.org', lamp)).toMatch(/^delete /);
     expect(pruned('desks.example.com', lamp, lamps)).toMatch(/^delete /);
   });
