@@ -82,7 +82,7 @@ describe('bytes that are not those of the lock', () => {
       expect.objectContaining({
         code: 'ARTIFACT_LOCK_MISMATCH',
         category: 'refused',
-        message: 'runc 1.5.2 (amd64) from go:example.com/runc@v1.5.2 (go1.26.8) is not what cluster.lock says',
+        message: 'runc 1.5.2 (amd64) from go:example.com/runc@v1.5.2 (go1.26.8) does not match cluster.lock',
         evidence: expect.stringContaining(`runc: expected ${a}, got ${b}`),
         hint: expect.stringContaining('slipway artifacts lock'),
       }),
@@ -96,7 +96,7 @@ describe('bytes that are not those of the lock', () => {
     ];
     expect(() => checkAgainstLock(lock, got, 'cluster.lock')).toThrow(
       expect.objectContaining({
-        message: '2 artefacts are not what cluster.lock says',
+        message: '2 artifacts do not match cluster.lock',
         evidence: expect.stringContaining(`etcdutl: expected ${b}, got no such file`),
       }),
     );

@@ -81,7 +81,7 @@ describe('the file of a backup', () => {
     await writeBackup(scheduled, { manifest, members: [memberOf(SNAPSHOT, DATA), await copyOf('f'.repeat(32))], lock });
     await expect(readBackup(scheduled, keys)).rejects.toMatchObject({
       code: 'BACKUP_DAMAGED',
-      evidence: 'state.age is of another cluster',
+      evidence: 'state.age belongs to another cluster',
     });
     await rm(scheduled);
   });

@@ -101,7 +101,7 @@ describe('preflight', () => {
       expect.objectContaining({ code: 'warning', message: expect.stringMatching(/^w-1: .* sets net.ipv4.ip_forward/) }),
     ]);
     expect(check(['w-2'])).toEqual([]);
-    expect(() => check(['cp-1', 'w-2'])).toThrow('one thing stands in the way');
-    expect(() => check(undefined)).toThrow('one thing stands in the way');
+    expect(() => check(['cp-1', 'w-2'])).toThrow('one preflight error');
+    expect(() => check(undefined)).toThrow('one preflight error');
   });
 });

@@ -32,5 +32,5 @@ test.each([
 test.each(['doctor', 'backup', 'bundle create'])('%s puts no file in the place of a pipe or a device', async (command) => {
   const io = fakeIo({ interactive: false, env: { XDG_STATE_HOME: directory, XDG_CACHE_HOME: directory } });
   expect(await main([...command.split(' '), '-f', at('file'), '--output', at('pipe')], io)).toBe(3);
-  expect(io.err().replaceAll(/\s+/g, ' ')).toContain('it is no ordinary file');
+  expect(io.err().replaceAll(/\s+/g, ' ')).toContain('it is not a regular file');
 });

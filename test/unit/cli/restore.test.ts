@@ -59,7 +59,7 @@ test('a backup from the middle of an upgrade is refused the first time as the se
   expect(await restored('1.37.2', OLDER)).toMatch(/From the backup: .*cluster\.yaml[^]*BACKUP_OTHER_VERSION/);
   expect(restoreSnapshot).not.toHaveBeenCalled();
   await writeFile(at('cluster.yaml'), OLDER.replace('1.36.3', '1.37.2'));
-  expect(await restored('1.37.2', OLDER)).toContain('demo is as it was');
+  expect(await restored('1.37.2', OLDER)).toContain('demo is restored to its state');
 });
 
 test('the keys of an encrypted state directory are not written without a passphrase', async () => {
@@ -86,7 +86,7 @@ test('nothing comes back beside a cluster file of another version', async () => 
 });
 
 test('a cluster file without a version comes back with that of the backup, where the default is another by now', async () => {
-  expect(await restored('1.36.3', CLUSTER)).toContain('demo is as it was');
+  expect(await restored('1.36.3', CLUSTER)).toContain('demo is restored to its state');
   expect((await loadCluster(at('cluster.yaml'))).cluster.kubernetes.version).toBe('1.36.3');
   await rm(at('cluster.yaml'));
   await restored(DEFAULT_KUBERNETES_VERSION, CLUSTER);
@@ -114,23 +114,23 @@ describe('what is fixed for the life of a cluster', () => {
   ])('%s is refused before anything comes back', async (field, is, was) => {
     await writeFile(at('cluster.yaml'), withNetwork(field));
     expect(await restored('1.36.3', OLDER, { files })).toContain(
-      `network.${is}, and the cluster of the backup was made with ${was} [FIELD_FIXED]`,
+      `network.${is}, but the backed-up cluster was created with ${was} [FIELD_FIXED]`,
     );
     expect(restoreSnapshot).not.toHaveBeenCalled();
     expect(existsSync(at('demo.state'))).toBe(false);
   });
 
   test('what ran counts, not an edit in the cluster file of the backup', async () => {
-    expect(await restored('1.36.3', EDITED, { files })).toMatch(/From the backup: [^]*was made with 10\.244\.0\.0\/16 \[FIELD_FIXED]/);
+    expect(await restored('1.36.3', EDITED, { files })).toMatch(/From the backup: [^]*was created with 10\.244\.0\.0\/16 \[FIELD_FIXED]/);
     await writeFile(at('cluster.yaml'), OLDER);
-    expect(await restored('1.36.3', EDITED, { files })).toContain('demo is as it was');
+    expect(await restored('1.36.3', EDITED, { files })).toContain('demo is restored to its state');
   });
 
   test('the comparison can be skipped, and values that cannot be read do not block a restore', async () => {
     await writeFile(at('cluster.yaml'), EDITED);
     expect(await restored('1.36.3', OLDER, { files })).toContain('--skip-check fixed-fields');
-    expect(await restored('1.36.3', OLDER, { files, args: ['--skip-check', 'fixed-fields'] })).toContain('demo is as it was');
-    expect(await restored('1.36.3', OLDER, { files: { 'fixed.json': '[' } })).toContain('demo is as it was');
+    expect(await restored('1.36.3', OLDER, { files, args: ['--skip-check', 'fixed-fields'] })).toContain('demo is restored to its state');
+    expect(await restored('1.36.3', OLDER, { files: { 'fixed.json': '[' } })).toContain('demo is restored to its state');
   });
 });
 

@@ -39,7 +39,7 @@ test('a saved plan is the plan that it was made from', async () => {
 });
 
 describe('a saved plan is refused', () => {
-  const outdated = { code: 'PLAN_OUTDATED', category: 'refused', hint: 'look at the new plan: slipway plan --out FILE' };
+  const outdated = { code: 'PLAN_OUTDATED', category: 'refused', hint: 'review the new plan: slipway plan --out FILE' };
 
   test('when nothing is left to do, and when there was nothing to do', async () => {
     const full = await saved(plan);
@@ -117,7 +117,7 @@ describe('what is no saved plan says why', () => {
     [
       'with a step taken out',
       (document) => ({ ...document, steps: (document['steps'] as unknown[]).slice(1) }),
-      'its steps are not those of its digest',
+      'its steps do not match its digest',
     ],
   ])('%s', async (_, change, message) => {
     await expect(saved(plan, everything, change)).rejects.toMatchObject({

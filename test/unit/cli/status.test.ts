@@ -100,7 +100,7 @@ describe('the text of status', () => {
   const ending: Problem = { severity: 'warning', hosts: ['w-1'], what: 'a certificate ends within 30 days', next: 'slipway certs renew' };
 
   test('is calm only when nothing is wrong', () => {
-    expect(firstLine([])).toMatch(/^prod is well: Kubernetes \d+\.\d+\.\d+ on 3 hosts\.$/);
+    expect(firstLine([])).toMatch(/^prod is healthy: Kubernetes \d+\.\d+\.\d+ on 3 hosts\.$/);
     expect(firstLine([ending])).toBe('prod works, but w-1: a certificate ends within 30 days. Next: slipway certs renew');
   });
 
@@ -112,7 +112,7 @@ describe('the text of status', () => {
 
   test('has the cause and what to do in its first line, and below the table the rest', () => {
     const text = said([scheduler, ending]);
-    expect(text.split('\n')[0]).toBe('prod is not well: no kube-scheduler leads. Next: look at its log');
+    expect(text.split('\n')[0]).toBe('prod is unhealthy: no kube-scheduler leads. Next: look at its log');
     expect(text).toContain('\n\nwarning w-1: a certificate ends within 30 days\n  next: slipway certs renew');
   });
 

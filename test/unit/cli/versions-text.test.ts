@@ -27,7 +27,7 @@ describe('status tells of versions', () => {
       return told({ ...context, cluster: { ...context.cluster, artifacts: { ...context.cluster.artifacts, versions: { etcd } } } });
     };
     expect(overriding('3.6.19')).toContain(
-      'etcd 3.6.18 on cp-1 is older than the 3.6.19 in spec.artifacts.versions: slipway apply brings that.',
+      'etcd 3.6.18 on cp-1 is older than the 3.6.19 in spec.artifacts.versions: slipway apply updates it.',
     );
     expect(overriding('3.6.18')).not.toContain('etcd');
   });
@@ -39,6 +39,6 @@ describe('status tells of versions', () => {
   test('of a stopped upgrade what runs where, and both ways out', () => {
     const text = told({ ...at('1.36.3'), states: stoppedHalfway('1.36.3', '1.37.2') });
     expect(text).toMatch(/^HOST +ETCD +KUBE-APISERVER .*\ncp-1 +3\.7\.5 +1\.37\.2 .* 1\.36\.3 .*\nw-1 +- +- .* 1\.36\.3/m);
-    expect(text).toContain('slipway upgrade --to 1.37.2 takes all of it there.\n  or back to 1.36.3: slipway upgrade --rollback');
+    expect(text).toContain('slipway upgrade --to 1.37.2 completes the upgrade.\n  or roll back to 1.36.3: slipway upgrade --rollback');
   });
 });

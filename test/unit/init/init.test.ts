@@ -142,7 +142,7 @@ describe('at a terminal', () => {
       '  refused: 10.0.0.999 is not an IPv4 address',
       '  refused: has capital letters',
       '  refused: there is no such file',
-      '  refused: this is no private key',
+      '  refused: this is not a private key',
       '  refused: this is the public key: name the private one, which has no .pub',
       '  refused: overlaps 10.50.0.0/16, where pods are',
     ]);
@@ -246,16 +246,16 @@ describe('at a terminal', () => {
   test('too few hosts for --control-planes are said above the summary, where either can be changed', async () => {
     const more = { controlPlanes: 3, force: true };
     const { io } = await run({ 'Hosts:': ['10.0.0.11', '10.0.0.[11-14]'], 'This cannot be': ['hosts'] }, { more });
-    expect(io.err()).toContain('3 control planes cannot be made of 1 host');
+    expect(io.err()).toContain('3 control planes are not possible with 1 host');
     expect(written().hosts.filter(({ roles }) => roles.includes('control-plane'))).toHaveLength(3);
     await run({ 'Hosts:': ['10.0.0.11'], 'This cannot be': ['controlPlanes'] }, { more });
     expect(written().hosts).toHaveLength(1);
   });
 
-  test('a path that cannot be looked at is completed, and refused as a key', () => {
+  test('a path that cannot be checked is completed, and refused as a key', () => {
     symlinkSync('loop', join(directory, 'loop'));
     expect(completePath('~/lo', directory)).toEqual(['~/loop']);
-    expect(keyComplaint('~/loop', directory)).toBe('its links lead in a circle');
+    expect(keyComplaint('~/loop', directory)).toBe('its symbolic links form a loop');
   });
 
   test('flags answer their questions', async () => {
@@ -272,7 +272,7 @@ describe('at a terminal', () => {
     await expect(run({ 'Hosts:': ['10.0.0.[11-12]'], 'Name of': ['kept'], [SUMMARY]: [leave] })).rejects.toMatchObject({
       code: 'ABORTED',
       category: 'aborted',
-      hint: 'your answers are kept: the same command goes on from here',
+      hint: 'your answers are kept: run the same command to resume',
     });
     expect(readdirSync(directory)).toEqual(['state']);
     const { questions } = await run({});
@@ -292,7 +292,7 @@ describe('at a terminal', () => {
     }) as () => never;
     const more = { host: ['ubuntu@10.0.0.11'] };
     const answers = { 'Name of': ['kept'], [SUMMARY]: ['user', 'metricsServer', leave], 'Log in as': ['admin'], 'Install metrics': [true] };
-    await expect(run(answers, { more })).rejects.toMatchObject({ hint: 'your answers are kept: the same command goes on from here' });
+    await expect(run(answers, { more })).rejects.toMatchObject({ hint: 'your answers are kept: run the same command to resume' });
     await run({ 'Go on': [back, true] }, { more: { ...more, ...again } });
     expect(written()).toMatchObject({ name, addons: { metricsServer: true }, hosts: [{ ssh: { user } }] });
   });
@@ -414,7 +414,7 @@ c ansible_host=10.0.0.12
       const path = join(directory, 'infra/staging.yaml');
       rmSync(path, { force: true });
       const { io } = await run({ 'Hosts:': ['10.0.0.11'], ...answers }, { more: { file: path } });
-      return [parseCluster(readFileSync(path, 'utf8'), path).cluster.name, io.err().includes('infra.state is there already')];
+      return [parseCluster(readFileSync(path, 'utf8'), path).cluster.name, io.err().includes('infra.state already exists')];
     };
     expect(await second({})).toEqual([expect.stringMatching(/^k8s-/), false]);
     expect(await second({ 'Name of': ['infra'] })).toEqual(['infra', true]);
@@ -483,7 +483,7 @@ describe('host keys that are not known', () => {
 
   test('are not accepted by silence', async () => {
     const probe = hosts({ '10.0.0.11': [unknown('10.0.0.11')] });
-    await run({ 'Hosts:': ['10.0.0.11'], '10.0.0.11: not looked at': ['keep'] }, { probe });
+    await run({ 'Hosts:': ['10.0.0.11'], '10.0.0.11: not checked': ['keep'] }, { probe });
     expect(probe.looks).toHaveLength(1);
     expect(written().hosts).toMatchObject([{ address: '10.0.0.11', named: false }]);
   });
@@ -603,7 +603,7 @@ describe('hosts that fail', () => {
       { probe },
     );
     expect(questions.offered.get('10.0.0.11, 10.0.0.12: what now?')![0]!.name).toBe(
-      'No key was taken: type the password of root, the same for all 2',
+      'No SSH key was accepted: type the password of root, the same for all 2',
     );
     const told = probe.seen.map(({ secret }) => secret({ kind: 'sudo-password', subject: 'root@10.0.0.12', host: '10.0.0.12' }));
     expect(told.at(-1)).toBe('right-horse');
@@ -677,8 +677,8 @@ describe('hosts that fail', () => {
     ).rejects.toMatchObject({
       code: 'INIT_HOSTS_FAILED',
       category: 'unreachable',
-      message: '1 of 2 hosts cannot be looked at; nothing was written',
-      hint: 'With --no-connect the file is written without looking at the hosts.',
+      message: '1 of 2 hosts cannot be checked; nothing was written',
+      hint: 'With --no-connect the file is written without checking the hosts.',
     });
     expect(readdirSync(directory)).toEqual([]);
   });
@@ -747,14 +747,14 @@ describe('without a terminal', () => {
 
   test.each([
     [{ host: ['10.0.0.300'] }, 'HOSTS_INVALID', 'Write for instance --host 10.0.0.[11-13] or --host cp-1=admin@10.0.0.11:22.'],
-    [{ host: ['10.0.0.11'], controlPlanes: 2 }, 'CONTROL_PLANES_INVALID', 'Say --control-planes with 1.'],
+    [{ host: ['10.0.0.11'], controlPlanes: 2 }, 'CONTROL_PLANES_INVALID', 'Use --control-planes with 1.'],
     [{ host: ['10.0.0.11'], privateNetwork: '10.9.0.0/16' }, 'NETWORK_NOT_FOUND', 'It is in 10.0.0.0/24.'],
     [{ host: ['10.0.0.11'], privateNetwork: 'eth1' }, 'NETWORK_INVALID', 'For instance --private-network 10.0.0.0/24.'],
     [{ host: ['10.0.0.11'], privateNetwork: 'eth1', connect: false }, 'NETWORK_INVALID', 'For instance --private-network 10.0.0.0/24.'],
     [
       { host: ['203.0.113.1'], privateNetwork: '10.0.0.0/24', connect: false },
       'NETWORK_NOT_FOUND',
-      'Let it be looked at, or leave it out. Or name no node network, and give each host its privateAddress in the file.',
+      'Let init check it, or remove it. Or name no node network, and give each host its privateAddress in the file.',
     ],
     [{ host: ['10.0.0.11'], name: 'Prod' }, 'FLAG_INVALID', 'For instance --name prod.'],
     [{ host: ['10.0.0.11'], port: 0 }, 'FLAG_INVALID', undefined],
@@ -839,7 +839,7 @@ describe('addresses for the cluster’s own traffic', () => {
       { 'Hosts:': ['203.0.113.[1-2]', '203.0.113.1'], '203.0.113.2: what now?': ['keep'], 'This cannot be a cluster yet': ['hosts'] },
       { probe },
     );
-    expect(io.err()).toContain('203.0.113.2 was not looked at, so its address in 192.168.7.0/24 is not known');
+    expect(io.err()).toContain('203.0.113.2 was not checked, so its address in 192.168.7.0/24 is not known');
     expect(written().hosts.map(({ privateAddress }) => privateAddress)).toEqual(['192.168.7.1']);
   });
 
@@ -906,7 +906,7 @@ describe('what the hosts report', () => {
     const small = { ...facts('10.0.0.11'), os: { id: 'plan9', versionId: '4', prettyName: 'Plan 9', like: [] } };
     await runInit(options({ yes: true, host: ['10.0.0.11'] }), io, { probe: hosts({ '10.0.0.11': [{ kind: 'facts', facts: small }] }) });
     expect(io.err()).toContain('error node-11: Plan 9 is not supported: nothing is known about this system\n    next: Use one of:');
-    expect(io.err()).toContain('What is named above as an error must be mended on the hosts before the installation can begin.');
+    expect(io.err()).toContain('Fix the errors above on the hosts before installing.');
     expect(written().hosts).toHaveLength(1);
   });
 

@@ -39,7 +39,7 @@ describe('an authority', () => {
     const mixed = { ...pairs.get('etcd')!, keyPem: pairs.get('kubernetes')!.keyPem };
     await expect(signer(mixed)).rejects.toMatchObject({
       code: 'AUTHORITY_DAMAGED',
-      cause: { message: expect.stringContaining('not the one') },
+      cause: { message: expect.stringContaining('does not match the certificate') },
     });
   });
 
@@ -107,13 +107,13 @@ describe('a certificate', () => {
 
 describe('a specification that no component should declare is refused', () => {
   test.each<[string, Partial<CertificateSpec>]>([
-    ['is for the etcd authority, not kubernetes', { authority: 'etcd' }],
+    ['is for the etcd CA, not kubernetes', { authority: 'etcd' }],
     ['has no common name', { commonName: '' }],
     ['has no usage', { usages: [] }],
     ['names no host', { dnsNames: [], ipAddresses: [] }],
-    ['has an address that is none: 10.0.0.300', { ipAddresses: ['10.0.0.300'] }],
-    ['has a DNS name that is none: a b', { dnsNames: ['a b'] }],
-    ['has a DNS name that is none: 漢', { dnsNames: ['漢'] }],
+    ['has an invalid address: 10.0.0.300', { ipAddresses: ['10.0.0.300'] }],
+    ['has an invalid DNS name: a b', { dnsNames: ['a b'] }],
+    ['has an invalid DNS name: 漢', { dnsNames: ['漢'] }],
     ['is valid for 0 days', { validDays: 0 }],
     ['is valid for NaN days', { validDays: Number.NaN }],
   ])('%s', async (problem, changes) => {

@@ -90,7 +90,7 @@ current-context: home
   test('is all there is in an empty file, and is not added to what is no kubeconfig', () => {
     expect(mergeKubeconfig('\n', operatorKubeconfig(options), 'config')).toBe(operatorKubeconfig(options));
     for (const text of ['hello', '- a', 'clusters: 3', 'clusters: [a]', 'a: [', 'users: {}', 'spec: {}', 'kind: Cluster\nusers: []'])
-      expect(() => mergeKubeconfig(text, operatorKubeconfig(options), 'config')).toThrow('config is there, and is no kubeconfig');
+      expect(() => mergeKubeconfig(text, operatorKubeconfig(options), 'config')).toThrow('config exists and is not a kubeconfig');
   });
 });
 

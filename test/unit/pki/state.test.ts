@@ -217,8 +217,8 @@ describe('a damaged directory is refused before anything is planned', () => {
     ['authorities/kubernetes.1.key', 'is missing', (path: string) => rm(path)],
     ['authorities/kubernetes.1.crt', 'is missing', (path: string) => rm(path)],
     ['secrets/encryption-key.1', 'is missing', (path: string) => rm(path)],
-    ['secrets/encryption-key.1', 'is not what was written', (path: string) => truncate(path, 10)],
-    ['authorities/kubernetes.1.key', 'is not what was written', (path: string) => writeFile(path, '')],
+    ['secrets/encryption-key.1', 'was modified or corrupted', (path: string) => truncate(path, 10)],
+    ['authorities/kubernetes.1.key', 'was modified or corrupted', (path: string) => writeFile(path, '')],
     ['inventory.json', 'inventory.json is missing', (path: string) => rm(path)],
     ['inventory.json', 'JSON', (path: string) => truncate(path, 300)],
     ['inventory.json', 'JSON', (path: string) => writeFile(path, '')],
@@ -250,7 +250,7 @@ describe('a damaged directory is refused before anything is planned', () => {
     await chmod(join(directory, 'authorities/kubernetes.1.crt'), 0o644);
     const { warnings } = await open();
     expect(warnings).toEqual([
-      `Others on this machine can get at keys of the cluster: ${directory}/authorities/kubernetes.1.key (640). Close them: chmod -R go= ${directory}`,
+      `Others on this machine can access keys of the cluster: ${directory}/authorities/kubernetes.1.key (640). Restrict access: chmod -R go= ${directory}`,
     ]);
   });
 });

@@ -154,7 +154,7 @@ describe('ssh_config', () => {
   test('with algorithms of which none is known here is refused, and the hint names some that are', async () => {
     await expect(resolve('Host *\n  MACs umac-128@openssh.com')).rejects.toMatchObject({
       code: 'SSH_CONFIG_UNSUPPORTED',
-      message: 'ssh_config sets MACs for cp-1 to umac-128@openssh.com, of which Slipway has none',
+      message: 'ssh_config sets MACs for cp-1 to umac-128@openssh.com, none of which Slipway supports',
       hint: expect.stringContaining('hmac-sha2-256'),
     });
   });

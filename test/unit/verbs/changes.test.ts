@@ -58,11 +58,8 @@ describe('what a running cluster cannot change', () => {
   });
 
   test.each([
-    ['1.34.4', 'slipway upgrade --to 1.36.3 takes the cluster there; to leave it as it is, write version: 1.34.4 to the cluster file'],
-    [
-      '1.38.0',
-      'write version: 1.38.0 to the cluster file; slipway upgrade --rollback takes a cluster back to what it had before its last upgrade',
-    ],
+    ['1.34.4', 'slipway upgrade --to 1.36.3 upgrades the cluster; to leave it as it is, write version: 1.34.4 to the cluster file'],
+    ['1.38.0', 'write version: 1.38.0 to the cluster file; slipway upgrade --rollback rolls back the last upgrade'],
   ])('another version than %s, which runs', (version, way) => {
     const context = contextOf('  kubernetes: { version: 1.36.3 }');
     expect(refusals(running(context, (text) => text.replaceAll(VERSION, version)))).toEqual([
@@ -72,7 +69,9 @@ describe('what a running cluster cannot change', () => {
 
   test('a restore on hosts of another version is not sent to an upgrade that needs etcd', () => {
     const context = { ...contextOf('  kubernetes: { version: 1.36.3 }'), restoring: true };
-    expect(refusals(running(context))).toEqual([expect.stringMatching(/^VERSION_FIXED .* -> while etcd does not answer, .*slipway reset/)]);
+    expect(refusals(running(context))).toEqual([
+      expect.stringMatching(/^VERSION_FIXED .* -> an upgrade cannot resume or roll back while etcd is down: .*slipway reset/),
+    ]);
     expect(refusals(running(context, (text) => text.replaceAll(VERSION, '1.36.8')))).toEqual([
       expect.stringContaining('-> write version: 1.36.8 to the cluster file, and restore again'),
     ]);
@@ -223,14 +222,14 @@ describe('what a running cluster cannot change', () => {
     test('another name', () => {
       expect(refusals(installedAs('w-1', 'w-1'))).toEqual([]);
       expect(refusals(installedAs('w-1', 'db-1'))).toEqual([
-        'NODE_RENAMED w-1 was installed as db-1, and a node keeps its name -> write name: db-1 again; for another name take it out then (slipway remove db-1), and slipway join it anew',
+        'NODE_RENAMED w-1 was installed as db-1, and a node keeps its name -> write name: db-1 again; to rename it, then remove it (slipway remove db-1) and add it again with slipway join',
       ]);
     });
 
     test('a copy of another host', () => {
       expect(refusals(installedAs('w-1', 'w-2', installedAs('w-2', 'w-2')))).toEqual([
         expect.stringContaining(
-          'HOST_CLONED w-1 was installed as w-2, which is another host of the cluster file: its disk is a copy -> install its system anew',
+          'HOST_CLONED w-1 was installed as w-2, which is another host of the cluster file: its disk is a copy -> reinstall its operating system',
         ),
       ]);
     });
@@ -263,7 +262,7 @@ describe('what a running cluster cannot change', () => {
       const own = of.cluster.hosts[0]!.privateAddress!;
       expect(refusals(list(own))).toEqual([]);
       expect(refusals(list('10.9.9.9'))).toEqual([
-        `MEMBER_MOVED cp-1 has the address ${own}, and is a member of etcd at 10.9.9.9 -> a member keeps its address: write 10.9.9.9 again, or take it out (slipway remove cp-1, with --dead where 10.9.9.9 is gone) and join it with its new one`,
+        `MEMBER_MOVED cp-1 has the address ${own}, but is an etcd member at 10.9.9.9 -> a member keeps its address: write 10.9.9.9 again, or remove it (slipway remove cp-1, with --dead if 10.9.9.9 is gone) and join it with its new one`,
       ]);
     });
   });
@@ -281,7 +280,7 @@ describe('what a running cluster cannot change', () => {
     test('cuts pods off from each other, which somebody must accept', () => {
       expect(refusals(changed('vxlan'))).toEqual([]);
       expect(refusals(changed('host-gw'))).toEqual([
-        'OUTAGE_NOT_ACCEPTED network.flannel.backend is host-gw, and cp-1, w-1 and w-2 have another one: while they change, pods on different nodes do not reach each other -> all nodes change at once, in some seconds; if that may be: slipway apply --accept-outage',
+        'OUTAGE_NOT_ACCEPTED network.flannel.backend is host-gw, and cp-1, w-1 and w-2 have another one: while they change, pods on different nodes do not reach each other -> all nodes change at once, in some seconds; to accept the outage: slipway apply --accept-outage',
       ]);
       expect(refusals({ ...changed('host-gw'), outageAccepted: true })).toEqual([]);
     });
@@ -321,7 +320,7 @@ describe('what a running cluster cannot change', () => {
       'w-1': { ...emptyState, units: { 'kube-apiserver.service': unit, 'etcd.service': unit }, probes: { members: 'data' } },
     };
     expect(refusals({ ...of, facts, states })).toEqual([
-      'ROLE_CHANGED w-1 is worker in the cluster file, and still has the role control-plane and etcd in the cluster -> write its roles as they were, take it out with slipway remove w-1, then add it with its new roles: slipway join',
+      'ROLE_CHANGED w-1 is worker in the cluster file, and still has the role control-plane and etcd in the cluster -> write its roles as they were, remove it with slipway remove w-1, then add it with its new roles: slipway join',
     ]);
     expect(() => refuseMistaken({ ...of, facts, states, limit: ['w-1'] })).toThrow('still has the role control-plane and etcd');
     expect(() => refuseMistaken({ ...of, facts, states, limit: ['w-2'] })).not.toThrow();
@@ -375,8 +374,8 @@ describe('what left the file', () => {
   test('is named', () => {
     expect(strayWarnings(told())).toEqual([
       {
-        message: 'cp-9 and w-9 are nodes or members of etcd of the cluster, and not in the cluster file: nothing is done to them',
-        hint: 'write them to the file again; to take one out of the cluster, slipway remove cp-9 after that, with --dead where it is gone or was removed so before a restore: until then its kubelet is let in',
+        message: 'cp-9 and w-9 are nodes or etcd members of the cluster, and not in the cluster file: nothing is done to them',
+        hint: 'add them to the file again; to take one out of the cluster, slipway remove cp-9 after that, with --dead where it is gone or was removed that way before a restore: until then its kubelet keeps its access',
       },
     ]);
     expect(strayWarnings(contextOf())).toEqual([]);

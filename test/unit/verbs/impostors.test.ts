@@ -66,14 +66,14 @@ test('hosts may say who they are and where they live', () => {
 
 describe('a host cannot be called', () => {
   test.each([
-    ['localhost', 'means every host itself'],
-    ['localhost.localdomain', 'means every host itself'],
+    ['localhost', 'is the loopback name of every host'],
+    ['localhost.localdomain', 'is the loopback name of every host'],
     ['kubernetes', 'is the name of the Kubernetes API in the cluster'],
     ['kubernetes.default.svc', 'is a name that Services have in the cluster'],
     ['api.kube-system.svc.cluster.local', 'is a name that Services have in the cluster'],
-    ['api.example.com', 'is one that the API has'],
-    ['lb.example.com', 'is one that the API has'],
-    ['w-2', 'is also that of w-2.example'],
+    ['api.example.com', 'is used by the API'],
+    ['lb.example.com', 'is used by the API'],
+    ['w-2', 'is also used by w-2.example'],
   ])('%s', (hostname, complaint) => {
     const spec = '  api: { endpoint: { host: lb.example.com, port: 6443 }, certSANs: [api.example.com] }';
     expect(refusal(told({ spec, w1: { hostname } }))).toBe(`HOST_NAME_INVALID ${hostname}: its name ${hostname} ${complaint}`);
@@ -106,10 +106,10 @@ describe('a host cannot be called', () => {
 
 describe('a host cannot live', () => {
   test.each([
-    ['10.96.0.1', 'w-1: its address 10.96.0.1 lies in serviceCidr, 10.96.0.0/16'],
-    ['10.244.3.1', 'w-1: its address 10.244.3.1 lies in podCidr, 10.244.0.0/16'],
-    ['10.0.0.100', 'w-1: its address 10.0.0.100 is one that the API has'],
-    ['203.0.113.9', 'w-1: its address 203.0.113.9 is one that the API has'],
+    ['10.96.0.1', 'w-1: its address 10.96.0.1 is inside serviceCidr, 10.96.0.0/16'],
+    ['10.244.3.1', 'w-1: its address 10.244.3.1 is inside podCidr, 10.244.0.0/16'],
+    ['10.0.0.100', 'w-1: its address 10.0.0.100 is used by the API'],
+    ['203.0.113.9', 'w-1: its address 203.0.113.9 is used by the API'],
   ])('at %s', (address, message) => {
     const spec = '  api: { endpoint: { host: 10.0.0.100, port: 6443 }, certSANs: [203.0.113.9] }';
     expect(refusal(told({ spec, w1: living(address) }))).toBe(`HOST_ADDRESS_INVALID ${message}`);
@@ -117,7 +117,7 @@ describe('a host cannot live', () => {
 
   test('where another does', () => {
     const context = told({ w1: living('10.0.0.11') });
-    expect(() => refuseImpostors(context)).toThrow('2 names and addresses are not their hosts’ own');
+    expect(() => refuseImpostors(context)).toThrow('2 names and addresses do not belong to their hosts');
   });
 
   test.each(['127.0.0.1', '0.0.0.0', '169.254.1.1'])('at %s, which is not even asked about', (address) => {
@@ -141,12 +141,12 @@ describe('what the state directory knows of hosts', () => {
 
   test('keeps the name of one that is not read', () => {
     expect(refusal(claiming('w-1'))).toBeUndefined();
-    expect(refusal(claiming('w-2'))).toBe('HOST_NAME_INVALID w-2: its name w-2 is that of w-2.example, and it is w-1.example that says so');
+    expect(refusal(claiming('w-2'))).toBe('HOST_NAME_INVALID w-2: its name w-2 belongs to w-2.example, but is reported by w-1.example');
   });
 
   test('and its address', () => {
     expect(refusal(claiming('w-1', living('10.0.0.22')))).toBe(
-      'HOST_ADDRESS_INVALID w-1: its address 10.0.0.22 is also that of w-2.example',
+      'HOST_ADDRESS_INVALID w-1: its address 10.0.0.22 is also used by w-2.example',
     );
   });
 
@@ -162,7 +162,7 @@ describe('what the state directory knows of hosts', () => {
   test('by its certificate, where no name was noted yet', () => {
     const context = claiming('w-2');
     const all = context.cluster.hosts.with(2, { ...context.cluster.hosts[2]!, privateAddress: '10.0.0.22', located: true });
-    expect(refusal({ ...context, nodeNames: {}, cluster: { ...context.cluster, hosts: all } })).toMatch(/w-2 is that of w-2.example/);
+    expect(refusal({ ...context, nodeNames: {}, cluster: { ...context.cluster, hosts: all } })).toMatch(/w-2 belongs to w-2.example/);
     // One of the two has left.
     const twice = { ...inventory, certificates: { 'w-9/kubelet-server': issued('10.0.0.22'), ...inventory.certificates } };
     expect(refusal({ ...context, nodeNames: {}, inventory: twice, cluster: { ...context.cluster, hosts: all } })).toBeUndefined();
@@ -171,8 +171,8 @@ describe('what the state directory knows of hosts', () => {
   test('lets no other node be removed in the place of a host', () => {
     expect(remove({} as Parameters<typeof remove>[0]).checks).toContain(refuseNamesOfOthers);
     expect(() => refuseNamesOfOthers(claiming('w-1'))).not.toThrow();
-    expect(() => refuseNamesOfOthers(claiming('w-2'))).toThrow('is that of w-2.example');
-    expect(() => refuseNamesOfOthers({ ...told({ w1: { cluster: { host: 'w-2' } } }), limit: ['w-2'] })).toThrow('is also that of');
+    expect(() => refuseNamesOfOthers(claiming('w-2'))).toThrow('belongs to w-2.example');
+    expect(() => refuseNamesOfOthers({ ...told({ w1: { cluster: { host: 'w-2' } } }), limit: ['w-2'] })).toThrow('is also used by');
   });
 
   test.each([

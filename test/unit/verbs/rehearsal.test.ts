@@ -165,9 +165,9 @@ describe('the rehearsal of an upgrade', () => {
     expect(await rehearsed(printed)).toEqual({
       refused: [],
       told: [
-        'nobody could tell whether this is so: Every pod to be evicted has a controller (connection refused)',
-        'nobody could tell whether this is so: Pods to be evicted have no local data (connection refused)',
-        'the disruption budget default/web wants 1 healthy pods, and of 2 there are 1 now: default/web-1 on w-1 cannot leave before there are more',
+        'could not check: Every pod to be evicted has a controller (connection refused)',
+        'could not check: Pods to be evicted have no local data (connection refused)',
+        'the PodDisruptionBudget default/web requires 1 healthy pods, and 1 of 2 are healthy now: default/web-1 on w-1 cannot be evicted until more are',
       ],
     });
   });
@@ -180,7 +180,7 @@ describe('the rehearsal of an upgrade', () => {
     expect([refused, told]).toEqual([
       [],
       [
-        'example.io/v1beta1/things is in use, and Kubernetes 1.37 has it no more: it was asked for by system:serviceaccount:ci:deploy (helm/3.1)',
+        'example.io/v1beta1/things is in use, and Kubernetes 1.37 no longer serves it: it was requested by system:serviceaccount:ci:deploy (helm/3.1)',
       ],
     ]);
   });
@@ -189,7 +189,7 @@ describe('the rehearsal of an upgrade', () => {
     const files =
       '@check lone-pods\nlocal default/disk\nempty w-1 default/cache\nclaim w-1 default/db default/disk\nclaim w-1 default/web default/remote\n';
     expect((await rehearsed(files)).told).toEqual([
-      'what is in emptyDir volumes is lost when its pod moves: default/cache',
+      'data in emptyDir volumes is lost when its pod moves: default/cache',
       'volumes on the disk of a node do not move: default/db has to wait for its node',
     ]);
     expect(await rehearsed(files, going('1.36.1', '1.36.3'))).toEqual({ refused: [], told: [] });
@@ -201,7 +201,7 @@ describe('the rehearsal of an upgrade', () => {
     const [name, authority] = Object.entries(inventory.authorities)[0]!;
     const ending = { ...inventory.authorities, [name]: { ...authority, notAfter: context.now + 100 * 86_400_000 } };
     expect((await rehearsed('', { ...context, inventory: { ...inventory, authorities: ending } })).told).toEqual([
-      `the authority ${name} ends in 100 days`,
+      `the CA ${name} expires in 100 days`,
     ]);
   });
 });

@@ -84,8 +84,8 @@ const problemsOf = async (...given: Parameters<typeof opened>): Promise<Problem[
   (await status(opened(...given), { drift: false })).report.problems;
 
 test.each([
-  ['was only raised in the file', '1.36.3', /^slipway upgrade --to \S+ takes the cluster there/],
-  ['an upgrade did not come to', '1.38.0', /^an upgrade did not come to its end: slipway upgrade --to 1\.38\.0/],
+  ['was only raised in the file', '1.36.3', /^slipway upgrade --to \S+ upgrades the cluster/],
+  ['an upgrade did not come to', '1.38.0', /^an upgrade did not finish: slipway upgrade --to 1\.38\.0/],
 ])('for a version that %s the way is said once, and is not apply', async (_, version, way) => {
   const context = running({
     'cp-1': {
@@ -123,7 +123,12 @@ test('a unit that runs on behind a mask is not taken for one that was never inst
   const { report } = await status(opened({ ...context, states: { ...context.states, 'w-1': { ...state, units } } }), { drift: false });
   expect(report.hosts[1]!.summary).toBe('6/6 active');
   expect(report.problems.filter(({ what }) => what.startsWith('kube-proxy.service'))).toMatchObject([
-    { severity: 'error', hosts: ['w-1'], what: expect.stringContaining('would not start again'), next: 'slipway repair mends it' },
+    {
+      severity: 'error',
+      hosts: ['w-1'],
+      what: expect.stringContaining('is running but could not restart'),
+      next: 'slipway repair fixes it',
+    },
   ]);
 });
 
@@ -143,7 +148,7 @@ test('a cluster is not well while nothing is known of its nodes', async () => {
   };
   expect(await errorsOf(running())).toEqual([]);
   expect(await errorsOf(running({ 'cp-1': { [NODES_PROBE.name]: '' } }))).toEqual([
-    'the check nodes was not tried: no API server tells about its nodes',
+    'the check nodes was not tried: no API server lists the nodes',
   ]);
 });
 

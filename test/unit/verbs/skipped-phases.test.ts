@@ -21,7 +21,7 @@ const changing = (component: string): Context => ({
 });
 
 test('nodes are not restarted without their gates', () => {
-  expect(checking(changing('kubelet'), { skipPhase: ['ready'] })).toThrow(/^the phase ready cannot be left out: what serves on cp-1/);
+  expect(checking(changing('kubelet'), { skipPhase: ['ready'] })).toThrow(/^the phase ready cannot be skipped: running components on cp-1/);
 });
 
 test('any other phase may be left out, and that one where no node that serves is restarted', () => {
