@@ -95,7 +95,7 @@ export function requireInBundle({ artifacts }: Pick<Contents, 'artifacts'>, want
       ? `has nothing for ${foreign.join(' and ')}`
       : missing.length === 1
         ? `has no ${words(missing[0]!)}`
-        : `lacks ${missing.length} artefacts`;
+        : `lacks ${missing.length} artifacts`;
   throw new SlipwayError(`${path} ${what}`, {
     code: 'ARTIFACT_NOT_IN_BUNDLE',
     category: 'refused',

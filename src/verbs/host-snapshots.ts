@@ -63,7 +63,7 @@ export async function snapshotBeforeUpgrade(open: OpenCluster): Promise<Snapshot
       hint:
         knownMembers(context) === undefined
           ? `slipway restore FILE restores a backup; for one of another version, ${WITHOUT_ETCD}`
-          : 'slipway upgrade --rollback first rolls the cluster back to that version; slipway restore FILE restores a backup',
+          : 'slipway upgrade --rollback first rolls the cluster back to the version of its snapshot; slipway restore FILE restores a backup',
     });
   return snapshotOnHost(open, found);
 }

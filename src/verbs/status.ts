@@ -297,7 +297,7 @@ function ownStatus(context: Context, host: Host): OwnStatus {
         enabled: found?.enabled ?? false,
         restarts: found?.restarts ?? 0,
         ...(unit.name === 'etcd.service' && hasLostData({ states }, host)
-          ? { why: 'it has lost its data: slipway apply shows what to do' }
+          ? { why: 'its data directory is empty: slipway apply shows what to do' }
           : {}),
       },
     ];

@@ -8,7 +8,7 @@ import type { Facts } from '../../facts/facts.ts';
 import { finding, isOurs, list, perHost, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
 const RELOAD =
-  'This reloads firewalld, which discards rules set without --permanent, including any for SSH: save them first with firewall-cmd --runtime-to-permanent.';
+  'The plan reloads firewalld, which discards rules set without --permanent, including any for SSH: save them first with firewall-cmd --runtime-to-permanent.';
 
 /** Says what we will deal with, so that nobody is surprised by the plan, and refuses what we cannot. */
 export const firewall: PreflightCheck = {

@@ -129,8 +129,8 @@ function fromStates(context: VerifyContext): CheckResult {
       if (unit.active === 'active') return [];
       if (name === 'etcd.service' && hasLostData(context, host))
         return [
-          failing(host.name, `etcd has lost its data`, {
-            hint: 'mount the data disk and etcd starts automatically; slipway apply shows details',
+          failing(host.name, 'the data directory of etcd is empty', {
+            hint: 'if its disk is not mounted, mount it and etcd starts automatically; slipway apply shows details',
           }),
         ];
       if (unit.active === 'activating' && unit.restarts >= LOOP && !hasJustBooted(context, host))

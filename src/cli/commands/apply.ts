@@ -34,7 +34,7 @@ export const apply: Handler = async ({ args, options: given }, io) => {
     return ending(session, { finish, options, io }, (took) =>
       finish.kind === 'unchanged'
         ? (inPart(finish, took) ??
-          `Nothing to change: ${limit.length === 0 ? 'the cluster' : limit.join(', ')} matches the cluster file (${took}).`)
+          `Nothing to change: ${limit.length === 0 ? 'the cluster' : limit.join(', ')} ${limit.length > 1 ? 'match' : 'matches'} the cluster file (${took}).`)
         : `${inPart(finish, took) ?? `Done in ${took}.`}${use}${keep}\nReport: ${reportPathOf(session.cluster.name, io)}`,
     );
   });

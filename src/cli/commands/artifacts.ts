@@ -87,7 +87,7 @@ export const lock: Handler = async ({ options: given }, io) => {
       text: () =>
         [
           ...changes.map(({ change, name, version, arch }) => `${change} ${name} ${version} ${arch}`),
-          `${lockPath} has ${locked.length} artefacts${changes.length === 0 ? '; nothing changed' : ''}.`,
+          `${lockPath} has ${locked.length} artifacts${changes.length === 0 ? '; nothing changed' : ''}.`,
         ].join('\n'),
     }),
   );

@@ -116,7 +116,7 @@ const asItWas = ({ name, addons }: Cluster, { taken }: Pick<Snapshot, 'taken'>):
   ...(addons.manifests.length > 0
     ? ['Objects from spec.addons.manifests were restored too: slipway apply updates them, and prunes those since removed from the files.']
     : []),
-  `Any previous etcd data is kept in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
+  `Any previous etcd data is kept in ${DATA}/before-restore-*: slipway restore --discard deletes it.`,
 ];
 
 async function fromMember({ member: given, ...from }: { member: string; othersAreGone: boolean }, call: Call): Promise<number> {
@@ -149,7 +149,7 @@ async function fromMember({ member: given, ...from }: { member: string; othersAr
               'Do not let the lost members start again as they are: together they could form a second cluster, with the old data.',
               'Then join new members.',
             ]),
-        `The previous data stays on the host, in ${DATA}/before-restore-*: slipway restore --discard deletes them.`,
+        `The previous data stays on the host, in ${DATA}/before-restore-*: slipway restore --discard deletes it.`,
       ]),
     );
   });

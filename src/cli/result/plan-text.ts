@@ -91,7 +91,7 @@ function turnLines(plan: Plan, paint: Paint): string[] {
   return [
     ...(outages.length === 0 ? [] : ['', ...outages]),
     '',
-    'Rolling update (each host must be healthy before the next one starts):',
+    'Rolling update (each batch must be healthy before the next one starts):',
     ...turns.map(({ kind, hosts, effects }) => {
       const order = hosts.map((together) => paint('cyan', several(together))).join(', then ');
       return `  ${[`${kind}: ${order}`, ...effects].join('; ')}`;

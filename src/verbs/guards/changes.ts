@@ -166,7 +166,7 @@ function nameChange(context: Context, { name }: Host): SlipwayError | undefined 
       code: 'NODE_RENAMED',
       category: 'refused',
       where: { host: name },
-      hint: `write name: ${was} again; to rename it, then remove it (slipway remove ${was}) and add it again with slipway join`,
+      hint: `write name: ${was} again; to rename it afterward, remove it (slipway remove ${was}) and add it again with slipway join`,
     });
   const isCopy = isItself(context, was);
   return new SlipwayError(

@@ -139,11 +139,11 @@ describe('slipway artifacts', () => {
     });
     expect(await slipway('artifacts', 'lock', '-f', file)).toEqual({
       code: 0,
-      out: `changed kubelet 1.36.3 amd64\n${path} has ${NEEDED} artefacts.\n`,
+      out: `changed kubelet 1.36.3 amd64\n${path} has ${NEEDED} artifacts.\n`,
       err: '',
     });
     expect(await readFile(path, 'utf8')).toBe(good);
-    expect((await slipway('artifacts', 'lock', '-f', file)).out).toBe(`${path} has ${NEEDED} artefacts; nothing changed.\n`);
+    expect((await slipway('artifacts', 'lock', '-f', file)).out).toBe(`${path} has ${NEEDED} artifacts; nothing changed.\n`);
   });
 
   test('leaves other versions in the lock, and does not say otherwise', async () => {
@@ -151,7 +151,7 @@ describe('slipway artifacts', () => {
     const other = createStore({ cacheDirectory: join(directory, 'office'), source: textSource({}), lockPath: path });
     await other.resolve([{ name: 'kubelet', version: '1.35.0', arch: 'amd64', files: ['kubelet'] }]);
     await lockAll();
-    expect((await lockAll()).out).toBe(`${path} has ${NEEDED + 1} artefacts; nothing changed.\n`);
+    expect((await lockAll()).out).toBe(`${path} has ${NEEDED + 1} artifacts; nothing changed.\n`);
   });
 
   test('knows two processors', async () => {

@@ -353,7 +353,7 @@ describe('nodes that serve', () => {
     const context = nodes(flags);
     const text = planText(makePlan(apply, context, context.states), { paint: (_, words) => words, details: false });
     expect(text).toContain(`
-Rolling update (each host must be healthy before the next one starts):
+Rolling update (each batch must be healthy before the next one starts):
   control-plane: cp-1; the API is unavailable for a few seconds
   node: cp-1, then w-1 and w-2; pods keep running
 `);

@@ -222,7 +222,7 @@ describe('what a running cluster cannot change', () => {
     test('another name', () => {
       expect(refusals(installedAs('w-1', 'w-1'))).toEqual([]);
       expect(refusals(installedAs('w-1', 'db-1'))).toEqual([
-        'NODE_RENAMED w-1 was installed as db-1, and a node keeps its name -> write name: db-1 again; to rename it, then remove it (slipway remove db-1) and add it again with slipway join',
+        'NODE_RENAMED w-1 was installed as db-1, and a node keeps its name -> write name: db-1 again; to rename it afterward, remove it (slipway remove db-1) and add it again with slipway join',
       ]);
     });
 
