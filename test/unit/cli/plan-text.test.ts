@@ -36,7 +36,7 @@ describe('a plan begins with what it comes to', () => {
     const plan = makePlan(apply, { ...context, states }, states);
     const said = text(plan);
     expect(said).toContain(
-      '\n  restart   cp-1, w-1 and w-2: kubelet\u00a0(new\u00a0settings)\n\nRolling update (each host must be healthy',
+      '\n  restart   cp-1, w-1 and w-2: kubelet\u00a0(new\u00a0settings)\n\nRolling update (each batch must be healthy',
     );
     expect(said).toMatch(/\nnext: slipway apply$/);
     expect(text(plan, true)).toContain('restart kubelet.service (new settings)');

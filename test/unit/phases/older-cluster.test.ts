@@ -77,7 +77,7 @@ describe('a cluster that was made before kubelets and clients of etcd had author
   test('is taken over whole, or not at all', () => {
     const context = older({});
     const limited = { ...context, limit: ['w-1'] };
-    expect(() => refuseUntrusted(makePlan(apply, limited, context.states).steps, limited)).toThrow('cp-1 does not accept');
-    expect(() => refuseUntrusted(makePlan(repair, context, context.states).steps, context)).toThrow('cp-1 does not accept');
+    expect(() => refuseUntrusted(makePlan(apply, limited, context.states).steps, limited)).toThrow('cp-1 does not yet trust');
+    expect(() => refuseUntrusted(makePlan(repair, context, context.states).steps, context)).toThrow('cp-1 does not yet trust');
   });
 });
