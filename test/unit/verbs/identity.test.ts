@@ -69,7 +69,7 @@ describe('hosts and the state directory', () => {
     const { etcd: _, ...authorities } = known.inventory.authorities;
     const partial = { states, inventory: { ...known.inventory, authorities } };
     expect(problem(context({ 'cp-1': { id: OURS } }, partial))).toBe(
-      'CLUSTER_STATE_INCOMPLETE /home/op/kubernetes.state lacks the etcd authority, which cp-1 trusts',
+      'CLUSTER_STATE_INCOMPLETE /home/op/kubernetes.state lacks the etcd CA, which cp-1 trusts',
     );
   });
 
