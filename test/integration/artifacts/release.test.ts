@@ -256,7 +256,7 @@ describe('what only the lock has a digest of', () => {
     await publish('flanneld');
     await withLock('first').resolve([flanneld]);
     await publish('flanneld');
-    await expect(withLock('second').resolve([flanneld])).rejects.toThrow('cluster.lock says');
+    await expect(withLock('second').resolve([flanneld])).rejects.toThrow('does not match cluster.lock');
     await withLock('second').resolve([flanneld], { lock: 'replace' });
   });
 
