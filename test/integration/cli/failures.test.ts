@@ -53,7 +53,10 @@ const failures: Readonly<Record<string, Failure>> = {
   'a plan to be saved where nothing can be': { run: 'plan --out DIR/plans/today.json' },
   'a report that there is not': { run: 'verify --report verify.pdf' },
   'no saved plan': { run: 'apply DIR/plan.json' },
-  'a saved plan that was edited': { run: 'apply DIR/plan.json', files: { 'plan.json': plan('kubernetes').replace('"steps":[]', '"steps":[{}]') } },
+  'a saved plan that was edited': {
+    run: 'apply DIR/plan.json',
+    files: { 'plan.json': plan('kubernetes').replace('"steps":[]', '"steps":[{}]') },
+  },
   'the plan of another cluster': { run: 'apply DIR/plan.json', files: { 'plan.json': plan('prod') } },
   'a lock file that somebody mangled': { run: 'artifacts list --arch amd64', files: { 'cluster.lock': 'version: 1\nartifacts: none\n' } },
   'a source that there is not': { run: 'artifacts list --arch amd64', env: { SLIPWAY_ARTIFACTS_SOURCE: 'internet' } },
