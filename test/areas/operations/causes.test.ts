@@ -94,6 +94,18 @@ describe('a cluster of one control plane and one worker', () => {
     expect(await lab.on('cp-1', `ip -br link | grep -c ^podman; grep -c cni0 ${CNI_CONFIG}`)).toBe('0\n1');
   });
 
+  test('names a webhook that blocks the control plane first, with the command that removes it', async () => {
+    await lab.kubectl(`apply -f - <<'END'\n${WEBHOOK}\nEND`);
+    await lab.on('cp-1', 'systemctl restart kube-controller-manager');
+    const [first] = await problems();
+    expect(first).toMatchObject({
+      severity: 'error',
+      next: expect.stringContaining('kubectl delete validatingwebhookconfiguration/guard'),
+    });
+    await lab.kubectl('delete validatingwebhookconfiguration/guard');
+    await well(lab);
+  });
+
   test('does not switch a node to a load balancer that rejects it, and names the load balancer', async () => {
     const record = await requireRecord(lab.name);
     const [server, worker] = ['cp-1', 'w-1'].map((name) => requireHost(record, name).address);
@@ -106,17 +118,5 @@ describe('a cluster of one control plane and one worker', () => {
     const { exitCode, stderr } = await lab.slipway('apply', '--yes');
     expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/^error w-1: .*the load balancer at /m)]);
     expect(await node()).toBe(before);
-    await writeFile(clusterFile, text);
-    await lab.ok('apply', '--yes');
-  });
-
-  test('names a webhook that blocks the control plane first, with the command that removes it', async () => {
-    await lab.kubectl(`apply -f - <<'END'\n${WEBHOOK}\nEND`);
-    await lab.on('cp-1', 'systemctl restart kube-controller-manager');
-    const [first] = await problems();
-    expect(first).toMatchObject({
-      severity: 'error',
-      next: expect.stringContaining('kubectl delete validatingwebhookconfiguration/guard'),
-    });
   });
 });
