@@ -1,6 +1,7 @@
 import { Composer, CST, Lexer, Parser, type Document, type LineCounter } from 'yaml';
 import { SlipwayError, type Where } from '../base/errors.ts';
 import { size } from '../base/words.ts';
+import { formatLimit } from './input-limits.ts';
 
 /**
  * Limits of spec.addons.manifests. The YAML parser needs about 50 times the size of a document while it reads it, so documents have limits of their own.
@@ -19,15 +20,14 @@ export const MANIFEST_LIMITS = {
 
 const SPLIT = 'Split it into several documents, with a line of --- between them.';
 const REDUCE = 'Check that spec.addons.manifests names only manifests; deploy the rest with kubectl or a GitOps tool.';
-const number = (n: number): string => n.toLocaleString('en-US');
 
 const EXCEEDED: Readonly<Record<keyof typeof MANIFEST_LIMITS, (limit: number) => [message: string, hint: string]>> = {
   bytes: (limit) => [`the manifests exceed the total size limit of ${size(limit)}`, REDUCE],
-  files: (limit) => [`the manifests exceed the limit of ${number(limit)} files`, REDUCE],
-  objects: (limit) => [`the manifests exceed the limit of ${number(limit)} documents or objects`, REDUCE],
+  files: (limit) => [`the manifests exceed the limit of ${formatLimit(limit)} files`, REDUCE],
+  objects: (limit) => [`the manifests exceed the limit of ${formatLimit(limit)} documents or objects`, REDUCE],
   documentBytes: (limit) => [`the document exceeds the size limit of ${size(limit)}`, SPLIT],
-  documentTokens: (limit) => [`the document exceeds the limit of ${number(limit)} YAML tokens`, SPLIT],
-  documentAliases: (limit) => [`the document exceeds the limit of ${number(limit)} anchors and aliases`, SPLIT],
+  documentTokens: (limit) => [`the document exceeds the limit of ${formatLimit(limit)} YAML tokens`, SPLIT],
+  documentAliases: (limit) => [`the document exceeds the limit of ${formatLimit(limit)} anchors and aliases`, SPLIT],
   depth: (limit) => [
     `the document exceeds the nesting limit of ${limit} levels`,
     'Check it for unclosed brackets, and for an alias inside its own anchor.',
