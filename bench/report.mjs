@@ -117,8 +117,8 @@ function engine({ rows }) {
 }
 
 function caption(name, { date, machine, versions }) {
-  const { cores, processor, memoryGiB, system, load } = machine;
-  const hardware = `${cores} cores of ${processor.replaceAll(/\(R\)| Processor/g, '')}, ${memoryGiB} GiB`;
+  const { cores, processor: cpu, memoryGiB, system, load } = machine;
+  const hardware = `${cores} cores of ${cpu.replaceAll(/\(R\)| Processor/g, '')}, ${memoryGiB} GiB`;
   const software = [system.replaceAll(/ GNU\/Linux| \(.*\)/g, ''), ...Object.entries(versions).map((pair) => pair.join(' '))];
   return `\`npm run bench:${name}\`, ${date}: ${hardware}, initial load ${load}; ${software.join(', ')}.`;
 }

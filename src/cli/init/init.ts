@@ -195,7 +195,7 @@ async function goOnWith(kept: Kept, { person, say }: { person: Person; say: Wiza
   );
   // There is no question before this one, and only a no throws answers away.
   let goesOn: boolean | Back = back;
-  while (goesOn === back) goesOn = await person.confirm({ message: 'Go on from there?', default: true });
+  while (goesOn === back) goesOn = await person.confirm({ message: 'Continue from there?', default: true });
   if (goesOn) return said;
   kept.forget();
   return {};

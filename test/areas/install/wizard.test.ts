@@ -76,7 +76,7 @@ test('a person changes an answer, leaves with Ctrl-C, goes on, and has the file 
   await terminal.close();
 
   await open();
-  await answer(/Last time you entered 2 hosts[^]*Go on from there\?/, 'Enter');
+  await answer(/Last time you entered 2 hosts[^]*Continue from there\?/, 'Enter');
   await acceptKeys();
   await terminal.until(/Is this the cluster that you want\?[^]*metrics-server +no/);
   await answer(/❯ Yes: write/, ...Array<string>(13).fill('Down'), 'Enter');

@@ -110,7 +110,7 @@ test('a column can be pasted; Escape goes back; what Ctrl-C interrupts goes on t
   expect(existsSync(file())).toBe(false);
   await terminal.close();
   await open();
-  await terminal.until(/you entered 3 hosts: 127\.0\.0\.1:1, 127\.0\.0\.1:2, 127\.0\.0\.1[^]*Go on from there\?/);
+  await terminal.until(/you entered 3 hosts: 127\.0\.0\.1:1, 127\.0\.0\.1:2, 127\.0\.0\.1[^]*Continue from there\?/);
   await terminal.press('Enter');
   await terminal.until(/Name of the cluster:/);
 }, 180_000);

@@ -276,7 +276,7 @@ describe('at a terminal', () => {
     });
     expect(readdirSync(directory)).toEqual(['state']);
     const { questions } = await run({});
-    expect(questions.asked).toEqual(['Go on from there?', 'Is this the cluster that you want?']);
+    expect(questions.asked).toEqual(['Continue from there?', 'Is this the cluster that you want?']);
     expect(written()).toMatchObject({ name: 'kept', hosts: [{ name: 'node-11' }, { name: 'node-12' }] });
     // What was written is kept no longer.
     const again = await run({ 'Hosts:': ['10.0.0.14'] }, { more: { force: true } });

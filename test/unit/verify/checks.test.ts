@@ -544,7 +544,7 @@ describe('leaders', () => {
       lease('cp-1_0c6e3a3e-0a1c-4b8e-9d57-0a0a0a0a0a0a', '6 lost'),
       /cp-1 last renewed its lease 6 s ago/,
     ],
-    ['was given back', lease('', 48), /released its lease/],
+    ['was released', lease('', 48), /released its lease/],
     ['never was', 'HTTP 200\nok\n@lease - Error from server (NotFound): leases "kube-scheduler" not found', /its lease was never acquired/],
   ])('fail when the lease %s', (_, text, message) => {
     expect(ask('scheduler', { printed: { 'cp-1': text } }).message).toMatch(message);
