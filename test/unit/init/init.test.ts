@@ -293,7 +293,7 @@ describe('at a terminal', () => {
     const more = { host: ['ubuntu@10.0.0.11'] };
     const answers = { 'Name of': ['kept'], [SUMMARY]: ['user', 'metricsServer', leave], 'Log in as': ['admin'], 'Install metrics': [true] };
     await expect(run(answers, { more })).rejects.toMatchObject({ hint: 'your answers are kept: run the same command to resume' });
-    await run({ 'Go on': [back, true] }, { more: { ...more, ...again } });
+    await run({ 'Continue from there': [back, true] }, { more: { ...more, ...again } });
     expect(written()).toMatchObject({ name, addons: { metricsServer: true }, hosts: [{ ssh: { user } }] });
   });
 
@@ -307,7 +307,7 @@ describe('at a terminal', () => {
       throw aborted();
     }) as () => never;
     await expect(run({ 'Hosts:': ['10.0.0.11'], 'Name of': [leave] })).rejects.toMatchObject({ code: 'ABORTED' });
-    await run({ 'Go on': [false], 'Hosts:': ['10.0.0.12'] });
+    await run({ 'Continue from there': [false], 'Hosts:': ['10.0.0.12'] });
     expect(written().hosts).toMatchObject([{ address: '10.0.0.12' }]);
     await expect(run({ 'Hosts:': ['10.0.0.11'], 'Name of': [leave] }, { more: { force: true } })).rejects.toMatchObject({
       code: 'ABORTED',
