@@ -21,6 +21,9 @@ export interface Cluster {
     forwarding: 'scoped' | 'accept';
     /** Whether pods reach the metadata address of a cloud. */
     metadataAccess: boolean;
+    networkPolicy: boolean;
+    /** Without `allowFrom`, NodePorts are closed to other networks only on hosts with an active firewall. */
+    nodePorts: { allowFrom?: readonly string[] | undefined };
   };
   runtime: { kind: 'containerd'; registryMirrors: readonly RegistryMirror[] };
   api: { endpoint: 'node-local' | { host: string; port: number; noticeSeconds: number }; certSANs: readonly string[] };

@@ -154,6 +154,18 @@ const network = z.strictObject({
     .describe(
       "Allow pods to reach the cloud metadata address (169.254.169.254), which exposes the host's credentials to any client. DNS on that address is always allowed.",
     ),
+  networkPolicy: z.boolean().default(true).describe('Enforce NetworkPolicy objects, with kube-router on every node.'),
+  nodePorts: z
+    .strictObject({
+      allowFrom: z
+        .array(fields.cidr)
+        .optional()
+        .describe(
+          'Networks that may connect to NodePorts, besides the nodes and pods. Default: none on a host with an active firewall, all on other hosts.',
+        ),
+    })
+    .prefault({})
+    .describe('NodePort settings.'),
 });
 
 // More are refused by CoreDNS.

@@ -35,6 +35,8 @@ describe('a valid file', () => {
           proxy: { mode: 'iptables' },
           forwarding: 'scoped',
           metadataAccess: false,
+          networkPolicy: true,
+          nodePorts: {},
         },
         runtime: { kind: 'containerd', registryMirrors: [] },
         api: { endpoint: 'node-local', certSANs: [] },
@@ -122,6 +124,8 @@ describe('a valid file', () => {
         proxy: { mode: 'nftables' },
         forwarding: 'accept',
         metadataAccess: true,
+        networkPolicy: false,
+        nodePorts: { allowFrom: ['192.0.2.0/24'] },
       },
       runtime: { kind: 'containerd', registryMirrors: [{ registry: 'docker.io', endpoints: ['https://mirror.example.com'] }] },
       api: {
