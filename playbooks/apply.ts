@@ -14,6 +14,7 @@ import { forwarding } from '../src/phases/forwarding.ts';
 import { issueCertificates } from '../src/phases/issue-certificates.ts';
 import { kubelet } from '../src/phases/kubelet.ts';
 import { network } from '../src/phases/network.ts';
+import { networkPolicy } from '../src/phases/network-policy.ts';
 import { nodes } from '../src/phases/nodes.ts';
 import { prepareHost } from '../src/phases/prepare-host.ts';
 import { ready } from '../src/phases/ready.ts';
@@ -30,6 +31,7 @@ import { refuseImpostors } from '../src/verbs/guards/impostors.ts';
 import { warnOfKeptData } from '../src/verbs/guards/kept-data.ts';
 import { refuseWithoutFounders, warnOfSilentApi, warnOfSkipped, warnOfUnlabelled } from '../src/verbs/guards/left-out.ts';
 import { lockFits } from '../src/verbs/guards/lock.ts';
+import { warnOfNewPolicies } from '../src/verbs/guards/new-policies.ts';
 import { preflight } from '../src/verbs/guards/preflight.ts';
 import {
   refuseAddingBesideDown,
@@ -43,7 +45,7 @@ import { refuseUnsigned } from '../src/verbs/guards/unsigned.ts';
 import type { OpenCluster } from '../src/verbs/open/cluster.ts';
 import { everythingWorks } from '../src/verbs/verifications.ts';
 
-const looks = [warnOfSkipped, warnOfStrays, preflight, refuseImpostors, warnOfUnlabelled, checkBundle, lockFits];
+const looks = [warnOfSkipped, warnOfStrays, preflight, refuseImpostors, warnOfUnlabelled, checkBundle, lockFits, warnOfNewPolicies];
 
 /** What verbs look at first that do not take their versions from the cluster file. */
 export const checksButVersions: Playbook<Context, OpenCluster>['checks'] = [refuseOtherChanges, ...looks];
@@ -70,6 +72,7 @@ export const apply: Playbook<Context, OpenCluster> = {
     kubelet,
     network,
     forwarding,
+    networkPolicy,
     reviveNodes,
     addons,
     ready,

@@ -152,7 +152,7 @@ export async function makeLabImages({ releases = false, vm = false } = {}) {
   await step('the images of lab hosts', async () => {
     const kinds = [
       { release: 'bookworm' },
-      { release: 'bookworm', packages: ['haproxy'] },
+      { release: 'bookworm', packages: ['haproxy', 'ipset'] },
       ...(releases ? [{ release: 'bullseye' }, { release: 'trixie' }] : []),
       ...(vm ? [{ release: 'bookworm', vm }] : []),
     ];

@@ -15,6 +15,7 @@ export interface ComponentVersions {
   runc: string;
   cniPlugins: string;
   flannel: string;
+  kubeRouter: string;
   crictl: string;
   coredns: string;
   pause: string;
@@ -34,6 +35,7 @@ const common: Others = {
   runc: '1.5.4',
   cniPlugins: '1.9.1',
   flannel: '0.28.11',
+  kubeRouter: '2.12.1',
   crictl: '1.37.0',
   coredns: '1.15.0',
   pause: '3.10.2',
@@ -63,6 +65,7 @@ const overridable: Readonly<Record<VersionedArtifact, { field: keyof Others; ran
   runc: { field: 'runc', range: '1.4.x || 1.5.x' },
   'cni-plugins': { field: 'cniPlugins' },
   flanneld: { field: 'flannel' },
+  'kube-router': { field: 'kubeRouter' },
   age: { field: 'age' },
   crictl: { field: 'crictl' },
   'image-coredns': { field: 'coredns' },
@@ -105,6 +108,7 @@ const binaries = {
   runc: ['runc'],
   'cni-plugins': ['bandwidth', 'bridge', 'firewall', 'host-local', 'loopback', 'portmap', 'tuning'],
   flanneld: ['flanneld'],
+  'kube-router': ['kube-router'],
   age: ['age'],
   crictl: ['crictl'],
 } as const satisfies Record<Exclude<ArtefactName, `image-${string}`>, readonly string[]>;
@@ -208,6 +212,8 @@ export function versionOf(name: string, versions: ComponentVersions): string {
       return versions.cniPlugins;
     case 'flanneld':
       return versions.flannel;
+    case 'kube-router':
+      return versions.kubeRouter;
     case 'age':
       return versions.age;
     case 'crictl':

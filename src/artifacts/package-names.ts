@@ -36,7 +36,7 @@ export function codenameOf(system: string): string {
   throw new SlipwayError(`Packages of ${system} cannot go into a bundle`, {
     code: 'BUNDLE_SYSTEM_UNKNOWN',
     category: 'usage',
-    hint: `Bundles have packages of ${bundledSystems.join(', ')}. On other systems install haproxy beforehand, or from a mirror that the hosts reach.`,
+    hint: `Bundles have packages of ${bundledSystems.join(', ')}. On other systems install haproxy and ipset beforehand, or from a mirror that the hosts reach.`,
   });
 }
 

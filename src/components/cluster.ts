@@ -1,6 +1,7 @@
 import { formats } from '../formats/versions.ts';
 import type { Component } from './component.ts';
 import { clusterAdmins, flannelGroup, superAdmins } from './groups.ts';
+import { KUBE_ROUTER_USER } from './kube-router.ts';
 import { isControlPlane } from './topology.ts';
 
 /** Those that the API server makes itself. */
@@ -17,7 +18,7 @@ export const cluster: Component = {
         name: 'access',
         summary: 'grant the components their permissions',
         template: 'cluster/access.yaml.hbs',
-        data: { clusterAdmins, superAdmins, flannelGroup },
+        data: { clusterAdmins, superAdmins, flannelGroup, kubeRouter: KUBE_ROUTER_USER },
       },
       {
         name: 'identity',

@@ -54,6 +54,8 @@ export interface Leaves {
   links?: readonly string[];
   /** What the names of its chains in iptables begin with, up to a dash. */
   chains?: readonly string[];
+  /** Prefixes of the names of its ipsets, up to a dash. */
+  ipsets?: readonly string[];
   /** Its tables in nftables, for IPv4 and IPv6. */
   tables?: readonly string[];
   /** Directories in which all that was not there before is its own, whatever else they had: a disk of their own has `lost+found`. */

@@ -66,9 +66,10 @@ export const nodeImages = once((cluster: Cluster): readonly ArtefactName[] => {
 
 /** Everything that a cluster is made of, for hosts of one architecture. */
 export function artefactsOf(cluster: Cluster, arch: Architecture): Artefact[] {
-  const optional: readonly string[] = [...nodeImages(cluster), ...(cluster.backup ? ['age'] : [])];
-  return artefactsFor({ kubernetesVersion: cluster.kubernetes.version, arch, overrides: cluster.artifacts.versions }).filter(
-    ({ name }) => !(name.startsWith('image-') || name === 'age') || optional.includes(name),
+  const images: readonly string[] = nodeImages(cluster);
+  const unused = [...(cluster.backup ? [] : ['age']), ...(cluster.network.networkPolicy ? [] : ['kube-router'])];
+  return artefactsFor({ kubernetesVersion: cluster.kubernetes.version, arch, overrides: cluster.artifacts.versions }).filter(({ name }) =>
+    name.startsWith('image-') ? images.includes(name) : !unused.includes(name),
   );
 }
 

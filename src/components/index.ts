@@ -13,6 +13,7 @@ import { forwarding } from './forwarding.ts';
 import { kubeApiserver } from './kube-apiserver.ts';
 import { kubeControllerManager } from './kube-controller-manager.ts';
 import { kubeProxy } from './kube-proxy.ts';
+import { kubeRouter } from './kube-router.ts';
 import { kubeScheduler } from './kube-scheduler.ts';
 import { kubelet } from './kubelet.ts';
 import { metricsServer } from './metrics-server.ts';
@@ -35,6 +36,7 @@ export const components: readonly Component[] = [
   kubelet,
   flanneld,
   kubeProxy,
+  kubeRouter,
   // After all that listens on hosts: it opens their ports.
   forwarding,
   crictl,

@@ -8,4 +8,5 @@ export const COMPONENT_NAMES = [
   'kubelet',
   'kube-proxy',
   'flanneld',
+  'kube-router',
 ] as const;

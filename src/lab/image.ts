@@ -30,7 +30,7 @@ const basePackages = [
   ...['ca-certificates', 'procps', 'kmod', 'zstd'],
 ];
 /** A kernel; and what an installation would bring, because unpacking it takes an emulated processor a minute and more. */
-const vmPackages = ['linux-image-amd64', 'udev', 'haproxy', 'conntrack', 'nftables'];
+const vmPackages = ['linux-image-amd64', 'udev', 'haproxy', 'ipset', 'conntrack', 'nftables'];
 
 /**
  * The directory of the root file system for a Debian release, made on first use from the mirror that this machine's own apt uses.

@@ -53,8 +53,8 @@ const CONTROLLER_MANAGER = 'kube-controller-manager.service';
 export const isNewNode = (context: Context, host: Host): boolean =>
   isNode(host) && ![KUBELET, FLANNELD].some((unit) => hasUnit(context, host, unit));
 
-/** That is started in another lane, and both look for the node that it registers. */
-function afterFirstKubelet(context: Context): (installation: Installation) => Installation {
+/** The kubelet is started in another lane, and the network daemons need the node that it registers. */
+export function afterFirstKubelet(context: Context): (installation: Installation) => Installation {
   return (installation) => {
     const { host, start } = installation;
     if (start === undefined || !isNewNode(context, host)) return installation;

@@ -44,7 +44,7 @@ export interface TestLabOptions {
 }
 
 /** Flags for hosts on which an installation finds its packages, for suites that are not about them. test/setup.mjs makes their image. */
-export const WITH_PACKAGES = ['--package', 'haproxy'];
+export const WITH_PACKAGES = ['--package', 'haproxy', '--package', 'ipset'];
 
 /** Shell text that prints everything that a refused run must not have touched since `touch /run/mark`. */
 export const TOUCHED = `find /etc /opt /usr/local /var/lib -xdev -newer /run/mark -not -path '/var/lib/systemd/*' -not -path '/etc/ssh/*' 2>/dev/null; ls /var/lib/slipway /run/slipway 2>/dev/null || :`;

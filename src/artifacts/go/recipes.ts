@@ -18,6 +18,8 @@ export interface GoBuild {
   require: Readonly<Record<string, string>>;
   /** C libraries that must be there to link statically. */
   libraries: readonly string[];
+  /** A Go release (`1.27.3`) for a module that needs a newer one than the others. Go downloads it as a module if the installed one is older. */
+  go?: string;
 }
 
 /** A C file of a module, compiled and linked statically. */
@@ -101,6 +103,11 @@ export function recipeOf({ name, version, arch }: Pick<Artefact, 'name' | 'versi
           },
         ],
       };
+    }
+    case 'kube-router': {
+      const module = 'github.com/cloudnativelabs/kube-router/v2';
+      const variables = { [`${module}/pkg/version.Version`]: v };
+      return { go: [{ ...plain, module, version: v, packages: { 'kube-router': `${module}/cmd/kube-router` }, variables, go: '1.27.3' }] };
     }
     case 'age': {
       const module = 'filippo.io/age';

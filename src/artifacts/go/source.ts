@@ -6,7 +6,7 @@ import type { FetchOptions, Source, Wanted } from '../source.ts';
 import type { Architecture, Artefact } from '../types.ts';
 import { buildC, buildGo, writeImage, type Bench } from './build.ts';
 import { recipeOf, type GoBuild, type Recipe } from './recipes.ts';
-import { compilerFor, compilerVersion, findToolchain, requireStaticLibraries, type Toolchain } from './toolchain.ts';
+import { atLeast, compilerFor, compilerVersion, findToolchain, requireStaticLibraries, type Toolchain } from './toolchain.ts';
 
 /**
  * Builds artefacts from Go modules, which Go checks against its checksum database. Needs Go, and gcc with static libraries for runc,
@@ -72,6 +72,7 @@ async function build(wanted: readonly Wanted[], toolchain: Toolchain, options: F
     const owner = (file: string): Artefact => group.artefacts.find(({ name, files }) => files.includes(file) || name.startsWith('image-'))!;
     const outputs = await buildGo(group.build, {
       ...(await benchAt(String(index), group.arch)),
+      toolchain: atLeast(toolchain, group.build.go),
       onCompiled: (packages) => clock.working(group.artefacts[0]!, { detail: `${packages} packages compiled` }),
     });
     for (const [file, path] of Object.entries(outputs)) built.get(owner(file))![file] = path;
@@ -114,7 +115,7 @@ async function sourceOf({ arch }: Artefact, recipe: Recipe, toolchain: Toolchain
   const { module, version } = recipe.c ?? recipe.go[0]!;
   const usesC = recipe.c !== undefined || recipe.go.some(({ cgo }) => cgo === 'static');
   const tools = [
-    ...(recipe.c ? [] : [toolchain.version]),
+    ...(recipe.c ? [] : [atLeast(toolchain, recipe.go[0]!.go).version]),
     ...(usesC ? [await compilerVersion(compilerFor(arch, toolchain), toolchain.env)] : []),
   ];
   return `go:${module}@${version} (${tools.join(', ')})`;

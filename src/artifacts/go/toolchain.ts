@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline';
 import { execa } from 'execa';
 import { SlipwayError } from '../../base/errors.ts';
 import type { Architecture } from '../types.ts';
+import { satisfies } from './go-mod.ts';
 
 export interface Command {
   program: string;
@@ -48,6 +49,12 @@ export async function findToolchain(directory: string, environment: NodeJS.Proce
     });
   const kept = Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== ''));
   return { version, cc, env: { ...env, ...kept, GOENV: 'off', GOTOOLCHAIN: 'local', GOFLAGS: '', GOWORK: 'off', GOOS: 'linux' } };
+}
+
+/** The installed toolchain, or the Go release `least` (`1.27.3`) if that is newer. @see https://go.dev/doc/toolchain */
+export function atLeast(toolchain: Toolchain, least: string | undefined): Toolchain {
+  if (least === undefined || satisfies(toolchain.version, least)) return toolchain;
+  return { ...toolchain, version: `go${least}`, env: { ...toolchain.env, GOTOOLCHAIN: `go${least}` } };
 }
 
 /** The C compiler for an architecture: the native one, or Debian's cross compiler. */

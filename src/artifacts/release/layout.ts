@@ -80,6 +80,13 @@ export function publishedAt({ name, version, arch, files }: Artefact): Download 
         // flannel publishes no checksum file.
         checksum: { url: `https://api.github.com/repos/flannel-io/flannel/releases/tags/${v}`, form: 'github' },
       };
+    case 'kube-router':
+      return {
+        kind: 'download',
+        url: github('cloudnativelabs/kube-router', v, `kube-router_${version}_linux_${arch}.tar.gz`),
+        checksum: { url: github('cloudnativelabs/kube-router', v, 'checksums.txt'), form: 'sums' },
+        members: inDirectory('.', files),
+      };
     case 'age':
       return {
         kind: 'download',

@@ -18,8 +18,10 @@ import { hostPort } from './host-port.ts';
 import { hosts } from './hosts.ts';
 import { identity } from './identity.ts';
 import { kubeProxy } from './kube-proxy.ts';
+import { kubeRouter } from './kube-router.ts';
 import { kubelet } from './kubelet.ts';
 import { metrics } from './metrics.ts';
+import { networkPolicy } from './network-policy.ts';
 import { nodes } from './nodes.ts';
 import { outside } from './outside.ts';
 import { packetSize } from './packet-size.ts';
@@ -31,6 +33,7 @@ import { scheduler } from './scheduler.ts';
 import { scheduling } from './scheduling.ts';
 import { services } from './services.ts';
 import { snapshots } from './snapshots.ts';
+import { unenforcedPolicies } from './unenforced-policies.ts';
 import { units } from './units.ts';
 import { probeHosts, type Seen } from './probe.ts';
 import { alwaysPulls, tryOut } from './trial.ts';
@@ -63,6 +66,8 @@ export const verifyChecks: readonly VerifyCheck[] = [
   flannel,
   podLinks,
   kubeProxy,
+  kubeRouter,
+  unenforcedPolicies,
   forwarding,
   coredns,
   metrics,
@@ -75,6 +80,7 @@ export const verifyChecks: readonly VerifyCheck[] = [
   packetSize,
   services,
   hairpin,
+  networkPolicy,
   hostPort,
   outside,
   dns,
@@ -138,7 +144,7 @@ export function quickVerify(context: VerifyContext, checks = verifyChecks): Answ
 /** What one look tells of the cluster: what its daemons say of themselves, the nodes, certificates and backups. */
 const glanced: readonly VerifyCheck[] = [
   ...[identity, hosts, units, etcd, apiServer, controllerManager, scheduler, apiEndpoint],
-  ...[kubelet, nodes, flannel, kubeProxy, coredns, certificates, snapshots, backup],
+  ...[kubelet, nodes, flannel, kubeProxy, kubeRouter, unenforcedPolicies, coredns, certificates, snapshots, backup],
 ];
 
 /** How the cluster is at this moment: nothing is waited for or tried out, and nobody is asked what the last gathering has told. */

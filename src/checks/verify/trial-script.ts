@@ -68,6 +68,8 @@ export interface CallerOptions {
   services: { echo: string; self: string; name: string | undefined };
   /** A port of another node that leads to its pod. */
   hostPort?: { pod: string; address: string; port: number } | undefined;
+  /** The port of the node-local Service that a NetworkPolicy closes. */
+  deniedPort?: number | undefined;
   /** A name server outside of the cluster. */
   outside?: string | undefined;
   /** Where containerd keeps what it keeps until the next boot. */
@@ -78,9 +80,10 @@ export interface CallerOptions {
 
 /**
  * Runs on every node: calls all pods and Services, side by side, from the network of the node's own pod, and the Services from the host itself.
- * Prints one line for each: `KIND WHAT ANSWER`.
+ * The call that a policy denies comes last, when the port is known to be open. Prints one line for each: `KIND WHAT ANSWER`.
  */
-export function callerScript({ namespace, own, port, pods, services, hostPort, outside, runtime, patience }: CallerOptions): string {
+export function callerScript(options: CallerOptions): string {
+  const { namespace, own, port, pods, services, hostPort, deniedPort, outside, runtime, patience } = options;
   const call = (words: string, address: string, more: Partial<{ port: number; path: 'who' | 'large' }> = {}): string => {
     const { port: to = 80, path = 'who' } = more;
     return `${sh`s_until ${words} ${ANSWERS[path]} s_call ${address} ${to}`} "$s_${path}"`;
@@ -98,7 +101,12 @@ export function callerScript({ namespace, own, port, pods, services, hostPort, o
     call('self -', services.self),
     ...(outside === undefined ? [] : [sh`s_until ${`outside ${outside}`} 'reached *' s_reach ${outside}`]),
   ];
+  const toDeniedPort = (words: string, answer: string): Shell[] =>
+    deniedPort === undefined ? [] : [sh`s_until ${words} ${answer} s_call ${services.self} ${deniedPort} /health`];
+  const inPod = (calls: readonly Shell[]): Shell =>
+    `printf %s ${quote(sideBySide(calls, patience))} | nsenter --net="/proc/$s_pid/ns/net" sh -s "/proc/$s_pid/root/etc/resolv.conf"`;
   const fromHost = [
+    ...toDeniedPort('exempt -', 'HTTP 200*'),
     call('host -', own.address, { port }),
     call('host-service -', services.echo),
     ...(hostPort ? [call(`host-port ${hostPort.pod}`, hostPort.address, { port: hostPort.port })] : []),
@@ -108,8 +116,8 @@ export function callerScript({ namespace, own, port, pods, services, hostPort, o
   return `command -v bash >/dev/null || { echo 'nothing - bash is not installed'; exit 0; }
 s_pod=$(grep -lF ${quote(sandbox)} ${quote(tasksIn(runtime))}/*/config.json | head -n 1)
 s_pid=$(cat "\${s_pod%/*}/init.pid") || { echo 'nothing - containerd does not know the pod'; exit 0; }
-printf %s ${quote(sideBySide(fromPod, patience))} | nsenter --net="/proc/$s_pid/ns/net" sh -s "/proc/$s_pid/root/etc/resolv.conf" &
-${sideBySide(fromHost, patience)}`;
+${inPod(fromPod)} &
+${sideBySide(fromHost, patience)}${deniedPort === undefined ? '' : inPod(toDeniedPort('denied -', '*refused*'))}`;
 }
 
 /** Takes commands, each `s_until WORDS PATTERN COMMAND...`. */

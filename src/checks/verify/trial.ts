@@ -9,6 +9,7 @@ import type { Session } from '../../remote/runner.ts';
 import { nodesFrom, registeredNodes } from '../../view/nodes.ts';
 import { freePort, hostPort } from './host-port.ts';
 import { takeoverSeconds } from './leader.ts';
+import { networkPolicy } from './network-policy.ts';
 import { outside, targetOf } from './outside.ts';
 import { someOf } from '../some-of.ts';
 import { callerScript, DNS_PATIENCE, observerLabel, observerScript, REMOVAL, unlabelledNamespace } from './trial-script.ts';
@@ -48,6 +49,8 @@ export const whyNoPause = (state: string): string =>
   NEVER_PULLED.test(state) ? imageWithheld('image-pause') : 'see the kubelet log: journalctl -u kubelet on the node';
 
 const PORT = 8080;
+/** The port of each pod, and of the node-local Service, that a NetworkPolicy closes. */
+const DENIED_PORT = 8081;
 /** Seconds that a pod may need to start when everything works. */
 export const POD_START = 20;
 /** Seconds that the kubelet gives the runtime for a sandbox before it complains (k8s.io/cri-client, RunPodSandbox). */
@@ -98,6 +101,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
   const idle = nodes.filter((host) => !canRunPods(context, host));
   for (const host of idle) pods[host.name] = { name: pods[host.name]!.name, problem: 'its kubelet or container runtime does not run' };
   const opened = checks.includes(hostPort) ? freePort(context) : undefined;
+  const deniedPort = checks.includes(networkPolicy) ? DENIED_PORT : undefined;
   const waitFor = nodes.filter((host) => !idle.includes(host)).map(({ name: node }) => ({ name: pods[node]!.name, node }));
   const takeover = Math.max(context.patience, takeoverSeconds(context.cluster, 'kube-controller-manager'));
   const patience = Math.max(context.patience, POD_START);
@@ -111,6 +115,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
       observer: observerLabel(observer.name),
       port: PORT,
       hostPort: opened,
+      deniedPort,
       images: { coredns: keptImage('image-coredns'), pause: keptImage('image-pause') },
       nodes: nodes.map(({ name }) => ({ name, pod: pods[name]!.name })),
     }),
@@ -178,6 +183,7 @@ async function tryFrom(context: VerifyContext, { checks, namespace, observer }: 
         pods,
         services,
         opened,
+        deniedPort,
         outward: checks.includes(outside),
         everybody: checks.some(({ deep }) => deep),
       }),
@@ -205,6 +211,7 @@ interface Calling {
   services: { echo: string; self: string };
   /** The port of every node that leads to its pod. */
   opened: number | undefined;
+  deniedPort: number | undefined;
   /** Whether pods are to reach what is outside. */
   outward: boolean;
   /** Whether each calls all others, however many they are. */
@@ -214,7 +221,7 @@ interface Calling {
 /** Every node's pod calls others, each node in one round trip. */
 async function callAll(
   context: VerifyContext,
-  { namespace, pods, services, opened, outward, everybody }: Calling,
+  { namespace, pods, services, opened, deniedPort, outward, everybody }: Calling,
 ): Promise<Record<string, Call[]>> {
   const addresses = Object.values(pods).flatMap(({ name, address }): [string, string][] =>
     address === undefined ? [] : [[name, address]],
@@ -240,12 +247,13 @@ async function callAll(
         ),
         services: { ...services, name },
         hostPort: openedOn(node),
+        deniedPort,
         outside: outward ? targetOf(context, host) : undefined,
         runtime: containerdPlace(context.facts[node]!).state,
         patience: context.patience,
       });
       try {
-        const timeoutMs = (Math.max(context.patience, DNS_PATIENCE) + 60 + (everybody ? addresses.length : 0)) * 1000;
+        const timeoutMs = (Math.max(context.patience, DNS_PATIENCE) + context.patience + 60 + (everybody ? addresses.length : 0)) * 1000;
         const result = await (await context.runner(node)).run(script, { timeoutMs, signal: context.stop });
         return [node, result.stdout.split('\n').flatMap(parseCall)];
       } catch (error) {
@@ -259,12 +267,14 @@ async function callAll(
 /** A line of callerScript. */
 export function parseCall(line: string): Call[] {
   const [, kind, to, answer] =
-    /^(pod|large|dns|search|service|self|outside|host|host-service|host-port|nothing) (\S+) (.*)$/.exec(line.trimEnd()) ?? [];
+    /^(pod|large|dns|search|service|self|outside|host|host-service|host-port|exempt|denied|nothing) (\S+) (.*)$/.exec(line.trimEnd()) ?? [];
   if (kind === undefined) return [];
   if (kind === 'nothing') return [{ kind: 'host', to: '-', ok: false, answer: answer! }];
   const call = { kind: kind as Call['kind'], to: to! };
   if (kind === 'search') return [{ ...call, ok: answer === '.', answer: answer!.replace(/ ?\.$/, '') }];
   if (kind === 'outside') return [{ ...call, ok: answer === 'reached', answer: answer! }];
+  if (kind === 'exempt') return [{ ...call, ok: answer!.startsWith('HTTP 200'), answer: answer! }];
+  if (kind === 'denied') return [{ ...call, ok: !answer!.startsWith('HTTP '), answer: answer! }];
   if (kind === 'large' && answer!.startsWith('HTTP 200 ')) return [{ ...call, ok: true, answer: to! }];
   // The zone of each pod's CoreDNS is the pod's name.
   const pod = /^HTTP 200 .*zone="([\w-]+)\."/.exec(answer!)?.[1];

@@ -90,9 +90,10 @@ export interface Call {
   /**
    * pod: from the node's pod to another (or itself); large: the same with packets of full size; dns, service, self: from the pod to a Service by name, by address, and to itself
    * through a Service; outside: from the pod to a name server outside of the cluster; host: from the node to its pod; host-service: from the node to a Service; host-port: from the node to the port of another
-   * node that leads to its pod; search: from the pod for a name that nobody has, below each domain that its node searches.
+   * node that leads to its pod; search: from the pod for a name that nobody has, below each domain that its node searches; exempt, denied: from the node, then from its pod,
+   * to the pod's port that a NetworkPolicy closes. A denied call is ok when it fails.
    */
-  kind: 'pod' | 'large' | 'dns' | 'search' | 'service' | 'self' | 'outside' | 'host' | 'host-service' | 'host-port';
+  kind: 'pod' | 'large' | 'dns' | 'search' | 'service' | 'self' | 'outside' | 'host' | 'host-service' | 'host-port' | 'exempt' | 'denied';
   /** Of kind `pod`, `large` and `host-port`: the pod that was called; of `outside`: the address. */
   to: string;
   ok: boolean;

@@ -21,6 +21,7 @@ const TAKEN: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   kubelet: { 'root-dir': mount('/var/lib/kubelet'), 'cluster-domain': field('clusterDomain') },
   'kube-proxy': { 'proxy-mode': field('proxy.mode'), 'cluster-cidr': field('podCidr') },
   flanneld: { 'public-ip': 'Write it as the privateAddress of each host.' },
+  'kube-router': { 'service-cluster-ip-range': field('serviceCidr'), 'run-firewall': field('networkPolicy') },
   'kube-apiserver': { 'service-cluster-ip-range': field('serviceCidr') },
   'kube-controller-manager': {
     'cluster-cidr': field('podCidr'),
@@ -53,6 +54,7 @@ const LISTENING: Readonly<Record<string, Readonly<Record<string, readonly string
   'kube-scheduler': { 'secure-port': ['10259'], 'bind-address': LOCAL },
   kubelet: { 'healthz-port': ['10248'], 'healthz-bind-address': LOCAL },
   'kube-proxy': { 'healthz-bind-address': [...LOCAL.map((address) => `${address}:10256`), ...LOCAL] },
+  'kube-router': { 'health-port': ['20244'], 'health-addr': LOCAL },
 };
 
 const listeningFlags: Rule = {

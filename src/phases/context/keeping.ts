@@ -3,6 +3,7 @@ import { asFarAsKnown } from '../../components/declare.ts';
 import { DNS_CACHE_FILE } from '../../components/dns-cache.ts';
 import { flanneld, flannelLinks, NETWORK, podMtu } from '../../components/flanneld.ts';
 import { kubeProxy, PROXY_UNIT_FILE } from '../../components/kube-proxy.ts';
+import { KUBE_ROUTER_UNIT_FILE, kubeRouter } from '../../components/kube-router.ts';
 import { kubelet, KUBELET_CONFIG, KUBELET_KUBECONFIG } from '../../components/kubelet.ts';
 import { API_ENDPOINT_PORT, apiNames, isControlPlane, isNode, nodeApiServer } from '../../components/topology.ts';
 import { NOTICE_SECONDS, PROXY_MODES, type Cluster, type Host } from '../../config/cluster.ts';
@@ -44,9 +45,9 @@ const keeping =
     const [value, ...others] = new Set(witnesses.map((host) => told(context, host)!));
     if (value === undefined || value === wanted(cluster) || others.length > 0) return context;
     const isPendingOn = (host: Host): boolean =>
-      installOn(asFarAsKnown(context), host, component)
+      !installOn(asFarAsKnown(context), host, component)
         .flatMap(({ inputs }) => inputs)
-        .some((step) => step.id === fileStep(host, component, path) && !isAsRecorded(context, step));
+        .some((step) => step.id === fileStep(host, component, path) && isAsRecorded(context, step));
     const isPending = witnesses.some(
       (host) => isControlPlane(host) && wasRead(context, host) && !isBare(context, host) && isPendingOn(host),
     );
@@ -120,7 +121,17 @@ const dnsCache: Setting<boolean> = {
   },
 };
 
-const ALL = [keeping(backend), keeping(mtu), keeping(proxyMode), keeping(endpoint), keeping(dnsCache)];
+const networkPolicy: Setting<boolean> = {
+  wanted: ({ network }) => network.networkPolicy,
+  told(context, host) {
+    const { files } = stateOf(context, host);
+    return PROXY_UNIT_FILE in files ? KUBE_ROUTER_UNIT_FILE in files : undefined;
+  },
+  file: [kubeRouter, KUBE_ROUTER_UNIT_FILE],
+  put: (cluster, isEnforced) => ({ ...cluster, network: { ...cluster.network, networkPolicy: isEnforced } }),
+};
+
+const ALL = [keeping(backend), keeping(mtu), keeping(proxyMode), keeping(endpoint), keeping(dnsCache), keeping(networkPolicy)];
 
 /** The same context with the network that the nodes have, where no apply has brought them that of the cluster file yet. */
 export const keepingSettings = (context: Context): Context => ALL.reduce((kept, keep) => keep(kept), context);

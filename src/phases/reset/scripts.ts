@@ -74,9 +74,10 @@ const RESTORE_SYSCTLS = scriptOf('phases/reset/restore-sysctls', { VAR });
 export const undoNetwork =
   RESTORE_SYSCTLS +
   scriptOf('phases/reset/undo-network', {
-    ...{ LINKS: left('links'), ADDRESSES: left('addresses'), CHAINS: left('chains', '|'), TABLES: left('tables') },
+    ...{ LINKS: left('links'), ADDRESSES: left('addresses'), TABLES: left('tables') },
     ...{ VAR, BIN, LEASES, CNI_CONFIG },
-  });
+  }) +
+  scriptOf('phases/remove-rules', { CHAINS: left('chains', '|'), IPSETS: left('ipsets', '|') });
 
 /** Patterns of the shell for directories in which files of others stay. */
 const open: Shell = components

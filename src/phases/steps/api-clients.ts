@@ -1,6 +1,7 @@
 import { API_ENDPOINT_UNIT, apiEndpoint } from '../../components/api-endpoint.ts';
 import { flanneld } from '../../components/flanneld.ts';
 import { kubeApiserver } from '../../components/kube-apiserver.ts';
+import { kubeRouter } from '../../components/kube-router.ts';
 import { controlPlanes } from '../../components/topology.ts';
 import { waiting } from '../../engine/step.ts';
 import type { Context } from '../context/context.ts';
@@ -23,7 +24,7 @@ export function startedWithApi(context: Context, installations: readonly Install
       ...(withApi ? [apiStep(observer), balancerStep(observer), balancerStep(host)] : []),
       ...newer,
       // Others have their permissions from Kubernetes.
-      ...(withApi && component === flanneld ? [addonStep(observer, 'access')] : []),
+      ...(withApi && [flanneld, kubeRouter].includes(component) ? [addonStep(observer, 'access')] : []),
       ...(hasUnit(context, host, API_ENDPOINT_UNIT) ? [] : [unitStep(host, apiEndpoint)]),
     ];
     return { host, component, ...rest, start: start && waiting(start, { after }) };

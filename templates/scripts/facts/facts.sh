@@ -17,7 +17,7 @@ modprobe sysctl systemctl journalctl useradd getent runuser setsid ip ss iptable
 iptables-restore ipset ipvsadm nft conntrack ethtool socat wg haproxy curl wget docker dockerd podman containerd
 kubelet kubeadm firewall-cmd ufw setenforce'
 # Names of our units; drop-ins for them count too, because they would change ours.
-f_units='etcd kube-apiserver kube-controller-manager kube-scheduler containerd kubelet kube-proxy flanneld'
+f_units='etcd kube-apiserver kube-controller-manager kube-scheduler containerd kubelet kube-proxy flanneld kube-router'
 # What an installation of each kind leaves behind, as paths that only it makes. Our own (slipway) tell a host of ours from one that is somebody else's;
 # those of kubernetes are ours too, once we have been there. Our two directories tell nothing by being there: they may be mount points.
 f_traces='slipway /var/lib/slipway/owned /opt/slipway/bin/kubelet /opt/slipway/bin/etcd

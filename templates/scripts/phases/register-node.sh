@@ -13,6 +13,7 @@ until systemctl is-active --quiet flanneld.service; do
 done
 # While the API was away it has waited longer each time before it asked again, and would know no new Service for minutes. Its rules stay meanwhile.
 systemctl try-restart kube-proxy.service
+systemctl try-restart kube-router.service 2>/dev/null || :
 s_bridge=$(ip -4 -o address show dev cni0 2>/dev/null | awk '{ print $4 }')
 [ -n "$s_bridge" ] || exit 0
 ! grep -qxF "FLANNEL_SUBNET=$s_bridge" /run/flannel/subnet.env || exit 0

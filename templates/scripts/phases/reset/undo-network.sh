@@ -1,6 +1,6 @@
-# Takes away links, routes and rules of flannel, kube-proxy, the kubelet, CNI plugins and ours; nobody else's rule is touched.
+# Removes the links, routes and nftables tables of the cluster's components. remove-rules.sh follows for iptables.
 #
-# LINKS are links, ADDRESSES those of the loopback interface, CHAINS are the beginnings of names of chains, with | between them, and TABLES are tables of nftables.
+# LINKS are links, ADDRESSES those of the loopback interface, and TABLES are tables of nftables.
 # VAR is our directory, BIN that of our programs, and LEASES that of the pods' addresses. CNI_CONFIG is the file that gives pods their network.
 
 # The policy of FORWARD first: a chain of ours may stand in for it.
@@ -20,18 +20,6 @@ rm -rf "$LEASES"
 [ ! -e /sys/class/net/kube-ipvs0 ] || "$BIN/kube-proxy" --cleanup >/dev/null 2>&1 || :
 for s_l in $LINKS; do ip link delete "$s_l" 2>/dev/null || :; done
 for s_a in $ADDRESSES; do ip address delete "$s_a/32" dev lo 2>/dev/null || :; done
-# One transaction for each table: rules of others that lead into chains of ours go, then the chains.
-s_clean='
-function ours(chain) { return chain ~ "^(" kinds ")-" }
-/^\*/ { table = $0; n = 0; print table; next }
-/^:/ { name = substr($1, 2); if (ours(name)) { print ":" name " - [0:0]"; chains[++n] = name }; next }
-/^-A / { if (ours($2)) next; rule = $0; gsub(/"[^"]*"/, "-"); for (i = 3; i <= NF; i++) if (($i == "-j" || $i == "-g") && ours($(i + 1))) { sub(/^-A/, "-D", rule); print rule; break }; next }
-/^COMMIT/ { for (i = 1; i <= n; i++) print "-X " chains[i]; print }'
-for s_t in iptables ip6tables; do
-  command -v $s_t-save >/dev/null || continue
-  s_rules=$($s_t-save 2>/dev/null | awk -v kinds="$CHAINS" "$s_clean")
-  case $s_rules in *-X*) printf '%s\n' "$s_rules" | $s_t-restore -w --noflush || exit 1 ;; esac
-done
 if command -v nft >/dev/null; then
   for s_t in $TABLES; do for s_f in ip ip6; do nft delete table $s_f "$s_t" 2>/dev/null || :; done; done
 fi
