@@ -34,6 +34,7 @@ export const startOrder = [
   'join-remove',
   'verify',
   'firewalls',
+  'network-policy',
   'addons',
   'etcd-apart',
   'reset',

@@ -7,7 +7,7 @@ import { difference, FINGERPRINT } from '../helpers/fingerprint.ts';
 import { testLab, WITH_PACKAGES, type TestLab } from '../helpers/lab.ts';
 import { readSecret, storeSecret } from '../helpers/stored-secret.ts';
 
-const DAEMONS = 'etcd kube-apiserver kube-controller-manager kube-scheduler api-endpoint containerd kubelet flanneld kube-proxy';
+const DAEMONS = 'etcd kube-apiserver kube-controller-manager kube-scheduler api-endpoint containerd kubelet flanneld kube-proxy kube-router';
 
 describe('the life cycle of a cluster, from a cluster file', () => {
   let lab: TestLab;

@@ -24,11 +24,11 @@ import { refusedToWorker } from '../../helpers/worker-credentials.ts';
 
 /** Everything that must not move when nothing is to be done: files with times, unit start times, journal. */
 const FINGERPRINT = `find /etc /opt/slipway /usr/lib/systemd/system/etcd.service /var/lib/slipway -printf '%p %T@ %C@ %m %u %g\\n' 2>/dev/null | grep -v -e '^/etc/cni/net.d ' | sort | sha256sum
-systemctl show -p Id,ExecMainStartTimestampMonotonic,NRestarts etcd kube-apiserver kube-controller-manager kube-scheduler api-endpoint containerd kubelet flanneld kube-proxy slipway-forwarding`;
+systemctl show -p Id,ExecMainStartTimestampMonotonic,NRestarts etcd kube-apiserver kube-controller-manager kube-scheduler api-endpoint containerd kubelet flanneld kube-proxy kube-router slipway-forwarding`;
 
 /** When each unit's process was started. */
 const STARTS =
-  'for u in etcd kube-apiserver kube-controller-manager kube-scheduler api-endpoint containerd kubelet flanneld kube-proxy slipway-forwarding; do echo "$u.service $(systemctl show -P NRestarts $u) $(systemctl show -P ExecMainStartTimestampMonotonic $u)"; done';
+  'for u in etcd kube-apiserver kube-controller-manager kube-scheduler api-endpoint containerd kubelet flanneld kube-proxy kube-router slipway-forwarding; do echo "$u.service $(systemctl show -P NRestarts $u) $(systemctl show -P ExecMainStartTimestampMonotonic $u)"; done';
 
 /**
  * What was restarted: of `planned` units all, of others those that did not end by themselves. A scheduler does when the only API server is away for
@@ -230,14 +230,14 @@ nsenter --net --target "$pid" unshare --mount sh -ec 'mount --bind /run/resolv.c
   test('keeps the daemons of the network from all else on their host', async () => {
     const tries = await lab.on(
       'w-1',
-      `for unit in api-endpoint flanneld kube-proxy; do
+      `for unit in api-endpoint flanneld kube-proxy kube-router; do
   pid=$(systemctl show -P MainPID $unit)
   capabilities=$(sed -n 's/^CapBnd:[[:space:]]*/0x/p' /proc/$pid/status)
   # CAP_SYS_ADMIN is number 21.
   echo "$unit $((capabilities >> 21 & 1)) $(nsenter --mount --target $pid touch /usr/mark /etc/mark /opt/slipway/bin/mark /var/lib/kubelet/mark 2>&1 | grep -c 'Read-only')"
 done`,
     );
-    expect(tries).toBe('api-endpoint 0 4\nflanneld 0 4\nkube-proxy 0 4');
+    expect(tries).toBe('api-endpoint 0 4\nflanneld 0 4\nkube-proxy 0 4\nkube-router 0 4');
   });
 
   test('has no administrator’s credential on a worker, and no CA key but the kubelets’ on a control plane', async () => {

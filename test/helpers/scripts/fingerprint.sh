@@ -19,6 +19,7 @@ for t in iptables ip6tables; do
 done
 nft -s list ruleset 2>/dev/null | awk '/^table/ { text = ""; rules = 0 } { text = text $0 "\n" } !/^table|^[}]|^\t[}]|^\tchain |^\t\ttype .* policy accept;$|^$/ { rules++ } /^[}]/ && rules { printf "%s", text }'
 sysctl -a 2>/dev/null | grep -e '^vm.overcommit_memory' -e '^vm.panic_on_oom' -e '^kernel.panic' -e '^kernel.keys.root' -e '^fs.inotify' -e '^net[.]' | grep -v -e nf_conntrack -e nf_flowtable -e nf_hooks
+ipset list -name 2>/dev/null
 awk '{ print "mount", $2, $3 }' /proc/self/mounts | sort
 dpkg-query -W -f '${Package} ${db:Status-Status}\n' | grep ' installed'
 ps -e -o args= | grep -v -e '^ps ' -e '^\[' -e sshd -e '^sort' -e '^sh ' -e '^awk' -e agetty -e systemd -e udev-worker -e dbus -e nm-dispatcher | sort

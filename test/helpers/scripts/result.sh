@@ -7,7 +7,7 @@ digest() { sed -e "s/$lab\./LAB./g; s/@cluster@/CLUSTER/g" -e /SLIPWAY_INPUTS/d 
 find /etc/kubernetes /etc/etcd /etc/slipway /etc/containerd /etc/flannel /etc/cni /etc/sysctl.d /etc/modules-load.d /opt/slipway /var/lib/slipway/state.json -printf '%y %m %u:%g %p %l\n' 2>/dev/null | grep -v -e '/opt/slipway/.incoming' | sort
 find /opt/slipway -type f ! -name .manifest -exec openssl dgst -sha256 -r {} + | sed 's/ \*/ /' | sort -k 2
 for f in $(find /etc/kubernetes /etc/etcd /etc/slipway /etc/containerd /etc/flannel /etc/sysctl.d /etc/modules-load.d -type f ! -name '*.crt' ! -name '*.key' ! -name '*.pub' ! -name encryption-config.yaml 2>/dev/null | sort); do echo "$(digest "$f") $f"; done
-for u in etcd kube-apiserver kube-controller-manager kube-scheduler api-endpoint containerd kubelet flanneld kube-proxy slipway-forwarding; do
+for u in etcd kube-apiserver kube-controller-manager kube-scheduler api-endpoint containerd kubelet flanneld kube-proxy kube-router slipway-forwarding; do
   f=$(systemctl show -P FragmentPath $u); [ -n "$f" ] && digest "$f"
   systemctl show -p Id,LoadState,ActiveState $u
 done
