@@ -1,5 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { goModFor, goVersionOf, satisfies } from '../../../src/artifacts/go/go-mod.ts';
+import { atLeast } from '../../../src/artifacts/go/toolchain.ts';
 
 const upstream = `// This is a generated file.
 module k8s.io/kubernetes
@@ -65,5 +66,11 @@ describe('a Go toolchain', () => {
     ['devel +abc', '1.26.0', true],
   ])('%s for go %s: %s', (toolchain, needed, expected) => {
     expect(satisfies(toolchain, needed)).toBe(expected);
+  });
+
+  test('is replaced only for a build that needs a newer one', () => {
+    const installed = { version: 'go1.26.8', cc: 'gcc', env: { GOTOOLCHAIN: 'local' } };
+    expect(atLeast(installed, '1.27.3')).toMatchObject({ version: 'go1.27.3', env: { GOTOOLCHAIN: 'go1.27.3' } });
+    for (const least of [undefined, '1.26.1']) expect(atLeast(installed, least)).toBe(installed);
   });
 });

@@ -41,6 +41,8 @@ describe.each<[string, Story]>([
     { then: '  network: { flannel: { mtu: 1300 } }', now: '  network: { flannel: { backend: wireguard } }', told: 'backend vxlan 1350' },
   ],
   ['another mode of kube-proxy', { now: '  network: { proxy: { mode: ipvs } }' }],
+  ['NetworkPolicy enforcement', { then: '  network: { networkPolicy: false }', now: '' }],
+  ['no NetworkPolicy enforcement', { now: '  network: { networkPolicy: false }' }],
   ['a load balancer', { now: '  api: { endpoint: { host: lb.example.com } }' }],
   ['no load balancer', { then: '  api: { endpoint: { host: lb.example.com, port: 443 } }', now: '', told: 'endpoint lb.example.com:443' }],
 ])('with %s pending', (_, story) => {
