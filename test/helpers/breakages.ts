@@ -90,7 +90,7 @@ export const breakages: readonly Breakage[] = [
     // It starts by itself.
     mends: `mv /root/member /var/lib/etcd/; systemctl restart kube-apiserver kube-scheduler kube-controller-manager; until ${KUBECTL} get --raw /readyz >/dev/null 2>&1; do sleep 0.2; done`,
     named: { units: /cp-1: etcd\.service does not become ready/ },
-    evidence: /had data of etcd, and has none/,
+    evidence: /has lost its etcd data/,
   },
   {
     name: 'an audit log that was deleted',

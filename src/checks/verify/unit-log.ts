@@ -114,11 +114,12 @@ interface Sign {
 /** Words in a log, and what they mean on a host of ours. The first that matches counts. */
 const signs: readonly Sign[] = [
   {
-    pattern: /had data of etcd, and has none/,
+    // Hosts keep the earlier wording of the script (formats/rewordings.ts).
+    pattern: /has lost its etcd data|had data of etcd, and has none/,
     hint: 'mount the data disk and etcd starts automatically; its log explains what to do if the data is lost',
   },
   {
-    pattern: /has turned away pods that were ready/,
+    pattern: /has rejected pods that were ready/,
     hint: 'the pods no longer fit on the node, and the next node may be affected too: reserve less, or drain each node before it is updated',
   },
   { pattern: /no space left on device/i, hint: 'a file system is full: df -h, df -i' },

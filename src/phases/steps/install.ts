@@ -17,6 +17,7 @@ import { certificateState, referenceState } from '../issue-certificates.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { withExtra } from './extra-flags.ts';
 import { deliveryStep, fileStep, issueStep, sharedStep, stopForeignStep, unitStep } from './step-ids.ts';
+import { inHostWording } from './wording.ts';
 
 /** A start, with everything that the process was started from. */
 export type UnitStep = Desired & { action: UnitAction };
@@ -86,20 +87,13 @@ function installationOf(context: Context, host: Host, { component, declaration }
       owner,
       ...(component.sharedPaths?.includes(path) ? { shared: true } : {}),
     });
-  const contents = files.map((file) => ({ file, content: contentOf(context, file) }));
-  for (const { file, content } of contents) {
-    const { path, mode = '0600', owner = 'root:root' } = file;
-    add(fileStep(host, component, path), `write ${path}`, {
-      kind: 'file',
-      path,
-      mode,
-      owner,
-      content,
-      ...('secret' in file.from ? { secret: true } : {}),
-      ...(file.once ? { once: true } : {}),
-      after: 'ref' in content ? [sharedStep] : [],
-    });
-  }
+  const state = stateOf(context, host);
+  const contents = files.map((file) => {
+    const id = fileStep(host, component, file.path);
+    const action = fileActionOf(context, file, { id, state });
+    add(id, `write ${file.path}`, { ...action, after: 'ref' in action.content ? [sharedStep] : [] });
+    return { file, content: action.content };
+  });
   for (const certificate of certificates) {
     const { current } = certificateState(context, host, certificate);
     const issued = context.inventory.certificates[`${host.name}/${certificate.name}`];
@@ -137,13 +131,12 @@ function installationOf(context: Context, host: Host, { component, declaration }
   if (sysctls) add(own('sysctls'), 'set kernel parameters', { kind: 'sysctl', settings: sysctls });
   if (!unit) return { host, component, inputs: steps, start: undefined, companions };
   const unitText = unitRenderer(context, host, { component, unit });
-  const { digest, wish } = unitDigests(context, host, { component, declaration, text: unitText(''), contents });
-  const file = (inputs: string): FileAction => ({
+  const file = (text: string): FileAction => ({
     kind: 'file',
     path: unit.path,
     mode: unit.scored && context.cluster.hardening.privateUnits ? '0600' : '0644',
     owner: 'root:root',
-    content: { text: unitText(inputs) },
+    content: { text },
   });
   const process = (inputs: string): UnitAction => ({
     kind: 'unit',
@@ -152,19 +145,23 @@ function installationOf(context: Context, host: Host, { component, declaration }
     digest: inputs,
     ...(unit.creates === undefined ? {} : { creates: unit.creates }),
   });
-  const unitFile: Desired = {
-    id: fileStep(host, component, unit.path),
-    host: host.name,
-    summary: `write ${unit.path}`,
-    action: file(digest),
-    wanted: digesting(component).wanted({ action: file(wish) }),
-  };
+  const { digest, wish, ...unitFile } = inHostWording(state, unit.template, (word) => {
+    const digests = unitDigests(context, host, { component, declaration, text: word(unitText('')), contents });
+    return {
+      id: fileStep(host, component, unit.path),
+      host: host.name,
+      summary: `write ${unit.path}`,
+      action: file(word(unitText(digests.digest))),
+      wanted: digesting(component).wanted({ action: file(word(unitText(digests.wish))) }),
+      ...digests,
+    };
+  });
   steps.push(unitFile);
   const readAtStart = new Set([
     unit.path,
     ...files.flatMap(({ path, from, reloaded, once }) => ('template' in from && !reloaded && !once ? path : [])),
   ]);
-  const readEdited = editsReadBy(process(digest), { steps, readAtStart, state: stateOf(context, host) });
+  const readEdited = editsReadBy(process(digest), { steps, readAtStart, state });
   const packages = packageSteps(host, declaration);
   const start: UnitStep = {
     id: unitStep(host, component),
@@ -201,9 +198,20 @@ function isLinked(artefact: string): boolean {
   return artefact !== 'cni-plugins' && !artefact.startsWith('image-');
 }
 
-function contentOf(context: Context, { from }: FileSpec): Content {
-  if ('template' in from) return { text: context.render(from.template, from.data) };
-  return { ref: from.ref, sha256: referenceState(context, from.ref).sha256 };
+function fileActionOf(context: Context, file: FileSpec, { id, state }: { id: StepId; state: HostState }): FileAction {
+  const { path, from, mode = '0600', owner = 'root:root' } = file;
+  const writing = (content: Content): FileAction => ({
+    kind: 'file',
+    path,
+    mode,
+    owner,
+    content,
+    ...('secret' in from ? { secret: true } : {}),
+    ...(file.once ? { once: true } : {}),
+  });
+  if ('ref' in from) return writing({ ref: from.ref, sha256: referenceState(context, from.ref).sha256 });
+  const text = context.render(from.template, from.data);
+  return inHostWording(state, from.template, (word) => ({ id, action: writing({ text: word(text) }) })).action;
 }
 
 /** Most units run from the same on every host. */

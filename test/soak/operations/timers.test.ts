@@ -64,7 +64,7 @@ const kept = async (): Promise<string[]> =>
 test('a control plane warns of a certificate that ends soon, until it is renewed', async () => {
   expect(await lab.on('cp-1', 'systemctl is-active slipway-certificates.timer')).toBe('active');
   const warning =
-    /cp-1: CertificatesEndSoon: certificates that end within 60 days: 1, the first is \/etc\/kubernetes\/pki\/extra.crt on 20/m;
+    /cp-1: CertificatesEndSoon: certificates that expire within 60 days: 1, the first is \/etc\/kubernetes\/pki\/extra.crt on 20/m;
   const own = [
     'req',
     '-x509',

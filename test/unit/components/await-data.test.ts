@@ -31,7 +31,7 @@ test('etcd starts without data for the first time', async () => {
 });
 
 test.each([
-  ['all its data', [], /^Error: \S+ had data of etcd, and has none/],
+  ['all its data', [], /^Error: \S+ has lost its etcd data/],
   ['its log', [DATABASE, 'wal/0.tmp'], /^Error: the database or the write-ahead log/],
   ['its database', [LOG], /^Error: the database or the write-ahead log/],
 ])('an etcd that has served waits for %s', async (_, left, complaint) => {

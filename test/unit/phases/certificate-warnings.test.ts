@@ -73,7 +73,7 @@ describe('what it runs', () => {
     expect(condition).toMatchObject({ type: ENDS_SOON, status: 'True', lastTransitionTime: expect.stringMatching(/Z$/) });
     const ends = new Date(Date.now() + 20 * DAY).toISOString().slice(0, 10);
     expect(condition!['message']).toMatch(
-      new RegExp(`^certificates that end within 60 days: 2, the first is .*/pki/2\\.crt on ${ends}\\.`),
+      new RegExp(`^certificates that expire within 60 days: 2, the first is .*/pki/2\\.crt on ${ends}\\.`),
     );
     const lines = metrics.trim().split('\n').slice(1);
     expect(lines.map((line) => Math.round((Number(line.split(' ')[1]) * 1000 - Date.now()) / DAY))).toEqual([300, 50, 20]);

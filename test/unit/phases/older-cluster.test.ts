@@ -25,7 +25,7 @@ function older(roles: Record<string, Context['cluster']['hosts'][number]['roles'
   }));
   const render: Context['render'] = (template, data) =>
     NEW_FILES.reduce((text, path) => text.replaceAll(path, path.replace(/[^/]+$/, 'ca.crt')), fresh.render(template, data)).replace(
-      /^# Signed by the authority .*\n/m,
+      /^# Signed by the CA .*\n/m,
       '',
     );
   const { context, states } = installed({ ...fresh, render, now: fresh.now - 1 });
