@@ -71,6 +71,6 @@ export const certificates: Component = {
       { path: `${UNITS}/${TIMER}`, from: { template: 'certificates/slipway-certificates.timer.hbs', data: {} }, mode: '0644' },
     ],
     links: { [AT_BOOT]: `${UNITS}/${TIMER}` },
-    companions: [{ name: TIMER, loss: 'nobody is warned before certificates end' }],
+    companions: [{ name: TIMER, loss: 'there is no warning before certificates expire' }],
   }),
 };

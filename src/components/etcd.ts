@@ -111,7 +111,7 @@ export const etcd: Component = {
           owner: OWNER,
         },
       ],
-      companions: [{ name: DEFRAG_TIMER, loss: 'etcd never gives back the space that it no longer needs' }],
+      companions: [{ name: DEFRAG_TIMER, loss: 'etcd never reclaims unused disk space' }],
       unit: {
         name: 'etcd.service',
         path: '/usr/lib/systemd/system/etcd.service',

@@ -155,7 +155,7 @@ export const cidr = text(
     if (network !== v) return { complaint: 'has host bits set', suggestion: network };
     const range = rangeOf(v.split('/')[0]!);
     if (range === 'loopback' || range === 'multicast' || range === 'linkLocal' || range === 'unspecified' || range === 'broadcast') {
-      return { complaint: `lies in a range that is reserved (${range === 'linkLocal' ? 'link-local' : range})` };
+      return { complaint: `is in a reserved range (${range === 'linkLocal' ? 'link-local' : range})` };
     }
     return undefined;
   },

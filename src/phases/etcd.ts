@@ -313,7 +313,7 @@ function promoteLearner(host: Host, seconds: number): ScriptAction {
   s_line=$(${line(host)}) || { echo ${quote(`${host.name} is no member`)}; return 1; }
   case $s_line in *', false') return 0 ;; esac
   s_leader=$(${ETCDCTL} --dial-timeout=2s --command-timeout=4s endpoint status --cluster -w simple | awk -F', ' '$9 == "true" { print $1; exit }')
-  [ -n "$s_leader" ] || { echo 'no member of etcd that answers here is its leader'; return 1; }
+  [ -n "$s_leader" ] || { echo 'none of the reachable etcd members is the leader'; return 1; }
   ${etcdctlAt('"$s_leader"')} --command-timeout=10s member promote "\${s_line%%,*}"
 }
 ${untilDone('s_promote', seconds)}`;

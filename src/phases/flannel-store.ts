@@ -32,7 +32,7 @@ s_e get ${etcdStore.prefix}/config --print-value-only | head -c -1 | sha256sum |
  */
 export const flannelStore: Phase<Context> = {
   id: 'flannel-store',
-  title: "flannel's store",
+  title: 'flannel data in etcd',
   summary: 'With network.flannel.store etcd: gives flannel a user and a prefix of its own in etcd.',
   plan(context) {
     const { cluster } = context;

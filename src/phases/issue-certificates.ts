@@ -83,10 +83,10 @@ export const issueCertificates: Phase<Context> = {
 };
 
 const stageWords: Readonly<Record<Stage, string>> = {
-  add: 'make a new one beside',
-  use: 'use from now on the new',
-  drop: 'accept no more the old',
-  forget: 'forget the old',
+  add: 'create a replacement for',
+  use: 'switch to the new',
+  drop: 'stop accepting the old',
+  forget: 'delete the old',
 };
 
 function inStages(inventory: Inventory, names: readonly Rotatable[]): string[] {
@@ -176,11 +176,11 @@ export function certificateState(
   const next = context.keepsCertificates ? generation : generation + 1;
   if (status !== 'current') return { current: false, generation: next, reason: status.issue };
   const asked = context.renewing?.has(key)
-    ? 'asked for'
+    ? 'requested'
     : goesOn(context, [spec.authority], ['use'])
-      ? 'authority changed'
+      ? 'CA changed'
       : isAnswered
-        ? 'signed anew'
+        ? 'newly signed'
         : isRenewedByUpgrade(context, host, spec)
           ? 'renewed with every upgrade'
           : undefined;

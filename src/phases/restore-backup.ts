@@ -252,7 +252,7 @@ export function refuseWithoutRoom(context: Context, snapshot: SnapshotToRestore)
 /** Who goes on with the cluster is done with the restore, and means another one when he names the same backup again. */
 export const endRestore: Phase<Context> = {
   id: 'end-restore',
-  title: 'End a restore',
+  title: 'Finish a restore',
   summary: 'Marks an unfinished restore as finished.',
   plan(context) {
     const planned = plannedHosts(context).filter(isEtcdMember);

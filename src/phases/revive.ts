@@ -20,14 +20,14 @@ import { apiStep, revivedStep, servesStep } from './steps/step-ids.ts';
 
 export const reviveServers: Phase<Context> = {
   id: 'revive-servers',
-  title: 'Revive the control plane',
+  title: 'Recover the control plane',
   summary: 'Restarts control plane components whose certificates expired, once they have new ones.',
   plan: (context) => revived(context, 'servers'),
 };
 
 export const reviveNodes: Phase<Context> = {
   id: 'revive-nodes',
-  title: 'Revive the nodes',
+  title: 'Recover the nodes',
   summary: 'Restarts node components whose certificates expired, once the API responds again.',
   plan: (context) => revived(context, 'node'),
 };

@@ -13,7 +13,7 @@ import { isStopped, untilRunning } from './rollout/turn.ts';
 /** Other settings are a wish of the cluster file, and for apply; that something runs is none. */
 export const startStopped: Phase<Context> = {
   id: 'start-stopped',
-  title: 'Start what was stopped',
+  title: 'Start stopped units',
   summary: 'Starts stopped units that have pending changes, with their current settings.',
   plan: (context) =>
     plannedHosts(context).flatMap((host) =>

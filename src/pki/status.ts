@@ -40,7 +40,7 @@ export function certificateStatus(question: CertificateQuestion): 'current' | { 
       issue: hostCertificateSha256 === undefined && hostKeySha256 === undefined ? 'not issued yet' : 'not issued from this state directory',
     };
   }
-  if (authority === undefined) return { issue: 'authority changed' };
+  if (authority === undefined) return { issue: 'CA changed' };
   if (hostCertificateSha256 === undefined) return { issue: `missing on host: ${spec.certificatePath}` };
   if (hostKeySha256 === undefined) return { issue: `missing on host: ${spec.keyPath}` };
   if (hostCertificateSha256 !== issued.certificateSha256) return { issue: `differs from what was issued: ${spec.certificatePath}` };
@@ -112,7 +112,7 @@ function changeOf(spec: CertificateSpec, issued: Issued, authorityGeneration: nu
   const before = issued.issuedFor;
   if (before === undefined) return 'specification changed';
   const changed = Object.entries(specFields(spec, authorityGeneration)).filter(([field, value]) => before[field] !== value);
-  if (changed.some(([field]) => field === 'authority')) return 'authority changed';
+  if (changed.some(([field]) => field === 'authority')) return 'CA changed';
   const words = changed.map(([field, value]) => `${field} (was ${before[field] || 'none'}, now ${value || 'none'})`);
   return words.length === 0 ? 'specification changed' : `specification changed: ${words.join(', ')}`;
 }

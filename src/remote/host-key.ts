@@ -133,7 +133,7 @@ function revoked(target: Target, key: Buffer, { file, line }: { file: string; li
   return remoteError(target.name, 'HOST_KEY_REVOKED', {
     message: `${target.name} presented a host key that is revoked (${keyType(key)} ${fingerprint(key)})`,
     where: { host: target.name, file, ...(line === undefined ? {} : { line }) },
-    hint: 'Do not connect: whoever holds that key may not be the host. Give the host a new key, then remove its old lines.',
+    hint: 'Do not connect: another machine may be using that key. Give the host a new key, then remove its old lines.',
   });
 }
 

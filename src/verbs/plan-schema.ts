@@ -83,7 +83,7 @@ const actions = {
       path: z.string().describe('Its unit file.'),
       digest: z.string().describe('Of everything that the process is started from; another one means a restart.'),
       running: z.boolean().exactOptional().describe('false: enabled at boot, but started by something else.'),
-      creates: z.array(z.string()).readonly().exactOptional().describe('Paths that its process creates by itself, which reset removes.'),
+      creates: z.array(z.string()).readonly().exactOptional().describe('Paths that its process creates, which reset removes.'),
       clients: z
         .array(z.string())
         .readonly()
@@ -178,7 +178,7 @@ const step = z
           .describe('One thing that is deleted.'),
       )
       .exactOptional()
-      .describe('What the step deletes for good.'),
+      .describe('What the step deletes permanently.'),
     preview: z
       .string()
       .exactOptional()

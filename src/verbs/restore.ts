@@ -181,7 +181,7 @@ export async function restoreSnapshot(
     const stdin = Readable.from(telling(snapshot, (percent) => progress(`${host} has ${percent} % of the snapshot`)));
     const { code, stderr } = await (await open.runner(host)).run(script, { stdin, silentMs: SILENCE, signal });
     if (code === 0) return;
-    throw new SlipwayError(`the snapshot did not arrive whole on ${host}`, {
+    throw new SlipwayError(`the snapshot was transferred incompletely to ${host}`, {
       code: 'RESTORE_NOT_SENT',
       category: 'failed',
       where: { host },

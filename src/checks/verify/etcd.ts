@@ -93,7 +93,7 @@ function quorumFindings(context: CheckContext): VerifyFinding[] {
   const saying = (words: RegExp): Host | undefined => etcdMembers(context.cluster).find((host) => words.test(context.seen(host) ?? ''));
   const left = saying(/RAFT NO LEADER/);
   if (left === undefined || saying(/^HTTP 200/)) return [];
-  const hint = `bring members back until more than half of them run and reach each other on port 2380; only if they are gone for good: slipway restore --from-member ${left.name}`;
+  const hint = `bring members back until more than half of them run and reach each other on port 2380; only if they are lost permanently: slipway restore --from-member ${left.name}`;
   return [failing([], NO_QUORUM, { hint })];
 }
 

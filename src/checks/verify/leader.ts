@@ -52,7 +52,7 @@ export function leadingCheck(component: Leading, title: string): VerifyCheck {
       const findings = [...healthFindings(context, component), ...leaseFindings(context, component)];
       const holder = holderOf(context);
       return verdict(findings, {
-        message: `${count(asked(context).length, 'process', 'processes')} well${holder ? `, ${holder} leads` : ''}`,
+        message: `${count(asked(context).length, 'process', 'processes')} healthy${holder ? `, ${holder} leads` : ''}`,
         data: { leader: holder },
       });
     },

@@ -44,7 +44,7 @@ export function relevantLines(log: string, keep = KEEP): string[] {
  * Text without logs stays as it is.
  */
 export function explainUnits(evidence: string): { evidence: string; hint?: string } {
-  const [head = '', ...sections] = evidence.split(/^(?=\S+\.service is .* its last words:$)/m);
+  const [head = '', ...sections] = evidence.split(/^(?=\S+\.service is .* its last log lines:$)/m);
   if (sections.length === 0) return { evidence };
   const units = sections.map((section) => {
     const [title = '', ...log] = section.trimEnd().split('\n');

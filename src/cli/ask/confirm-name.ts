@@ -28,7 +28,7 @@ export async function confirmByName(
       hint: `--confirm ${name} is required: --yes is not enough for this`,
     });
   }
-  if ((await askText(io, `${warning} Type its name, ${name}, to go on:`)) === name) return true;
+  if ((await askText(io, `${warning} Type its name, ${name}, to continue:`)) === name) return true;
   io.stderr.write('That is not its name; nothing was changed.\n');
   return false;
 }

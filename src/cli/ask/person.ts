@@ -263,7 +263,7 @@ const listPrompt = createPrompt<string[] | Back, ListConfig>(({ question, frame,
       return shown(isActive ? paint('cyan', line) : line);
     },
   });
-  const keys = many ? 'Space: choose   Enter: go on   Esc: back' : 'Enter: choose   Esc: back';
+  const keys = many ? 'Space: choose   Enter: continue   Esc: back' : 'Enter: choose   Esc: back';
   const below = [
     page,
     ...[

@@ -148,7 +148,7 @@ async function textOf(file: string, what = ''): Promise<string> {
 }
 
 const firstOf = (waitsFor: NonNullable<Rotated['waitsFor']>, took: string): string =>
-  `All hosts accept the new authority, after ${took}. ${
+  `All hosts trust the new CA, after ${took}. ${
     waitsFor === 'pods'
       ? 'The previous CA cannot cross-sign it: restart pods that talk to the API, then run slipway certs rotate-ca kubernetes'
       : 'Its certificates must be signed where its key is: slipway certs requests'

@@ -57,7 +57,7 @@ export async function mendHosts(mending: Mending): Promise<Partial<Answers> | Ba
   if (awaited().length > 0) {
     let interruption: unknown;
     const until = survey.settled().catch((error: unknown) => void (interruption = error));
-    const message = 'Looking at the hosts. Enter: go on with those that have answered   Esc: back';
+    const message = 'Checking the hosts. Enter: continue with those that have responded   Esc: back';
     if ((await person.wait({ message, until })) === back) return back;
     if (interruption !== undefined) throw interruption;
   }

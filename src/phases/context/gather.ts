@@ -247,7 +247,7 @@ function observerAmong(
 }
 
 export function leftOutWarning({ name }: Host, { message, hint }: SlipwayError): EngineEvent {
-  return { code: 'warning', host: name, message: `left out: ${message}`, ...(hint === undefined ? {} : { hint }) };
+  return { code: 'warning', host: name, message: `skipped: ${message}`, ...(hint === undefined ? {} : { hint }) };
 }
 
 /** Hosts that do not answer are left out, and named: here, or by whoever looks at `untold`. */

@@ -9,7 +9,7 @@ import { afterwards, reached, stepOf } from './removal.ts';
 /** Nobody is sent to an API server or a member of etcd that is about to stop. */
 export const leaveEndpoints: Phase<Context> = {
   id: 'leave-endpoints',
-  title: 'Leave the API endpoints',
+  title: 'Update the API endpoints',
   summary: 'Removes the departing API servers and etcd members from the lists of all other hosts.',
   plan(context) {
     const leaving = plannedHosts(context).filter(isServer);

@@ -17,7 +17,7 @@ import { listedMembers, memberOf, reached, staying, stepOf, type Removal } from 
 export function leaveEtcd({ dead }: Removal): Phase<Context> {
   return {
     id: 'leave-etcd',
-    title: 'Leave etcd',
+    title: 'Remove etcd members',
     summary: 'Stops the control plane of the host, and takes its member out of etcd.',
     plan(context) {
       const known = listedMembers(context);

@@ -8,7 +8,7 @@ import { afterwards, reached, stepOf } from './removal.ts';
 /** What was a member of etcd is let in no more. */
 export const leaveFirewalls: Phase<Context> = {
   id: 'leave-firewalls',
-  title: 'Leave the firewalls',
+  title: 'Update firewall allow-lists',
   summary: 'Removes the departing control planes and etcd members from the firewall allow-lists of all other hosts.',
   plan(context) {
     const leaving = plannedHosts(context).filter(isServer);

@@ -69,7 +69,7 @@ export function nodeGate(context: Context, host: Host): Pick<Desired, 'summary' 
 }
 
 /** Is read where the gate fails, in a turn that has replaced the settings of the pod network: flanneld takes them from etcd, whatever its file says. */
-const STAYS_IN_ETCD = sh`[ ! -e ${`${KEPT}/files${NETWORK}`} ] || echo ${'the new settings of the pod network stay in etcd, and flanneld goes on with them: to go back, apply the former ones, then systemctl restart flanneld here'}`;
+const STAYS_IN_ETCD = sh`[ ! -e ${`${KEPT}/files${NETWORK}`} ] || echo ${'the new settings of the pod network stay in etcd, and flanneld keeps using them: to roll back, apply the previous ones, then systemctl restart flanneld here'}`;
 
 /** What was ready before the change, as lines of `s_seen`, and a line of each trial that succeeded. */
 const BEFORE = `${KEPT}/ready`;

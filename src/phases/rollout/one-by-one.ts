@@ -245,8 +245,8 @@ function apiServes(context: Context, host: Host): string {
   const identity = serves(context, host, API_ENDPOINT_UNIT) ? ENDPOINT_IDENTITY : '';
   return `${running(unit)}
 ${API_READY}
-${READYZ} ${sh`--server=${`https://${nodeAddress(host)}:${API_PORT}`}`} --tls-server-name=kubernetes ${identity} || { echo ${quote(`${unit} is ready, and not for the load balancers`)}; exit 1; }
-[ ! -s ${KNOWN} ] || [ "$(${CLUSTER})" = "$(cat ${KNOWN})" ] || { echo ${quote(`${unit} is ready, and does not have the objects of this cluster`)}; exit 1; }
+${READYZ} ${sh`--server=${`https://${nodeAddress(host)}:${API_PORT}`}`} --tls-server-name=kubernetes ${identity} || { echo ${quote(`${unit} is ready, but not reachable for the load balancers`)}; exit 1; }
+[ ! -s ${KNOWN} ] || [ "$(${CLUSTER})" = "$(cat ${KNOWN})" ] || { echo ${quote(`${unit} is ready, but does not have the objects of this cluster`)}; exit 1; }
 ${returnSeconds(context.cluster) === 0 ? '' : readyFor(unit, returnSeconds(context.cluster))}`;
 }
 

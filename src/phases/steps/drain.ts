@@ -49,11 +49,11 @@ export function drainScript({ node, force, timeout, kubelet, leaving }: DrainOpt
   );
 }
 
-const HELD = 'may not be evicted: the disruption budget';
-const ALONE = 'has no controller that would start it again elsewhere';
-const ENDING = 'was told to end by';
-const KEPT = 'has ended, and is kept by its finalizers:';
-const AWAITED = 'may still run on a node that is not ready, and has time to end until';
+const HELD = 'cannot be evicted: the PodDisruptionBudget';
+const ALONE = 'has no controller to recreate it on another node';
+const ENDING = 'should have terminated by';
+const KEPT = 'has terminated, but is held by its finalizers:';
+const AWAITED = 'may still run on a node that is not ready; its grace period ends at';
 /** The API server's own words, which kubectl has behind the pod and its namespace. */
 const DOUBLED = 'has more than one PodDisruptionBudget';
 const FAILED = ' was not drained, and stays cordoned:';

@@ -63,8 +63,8 @@ function missing(hosts: readonly string[], of: readonly string[], { directory, u
       category: 'refused',
       where: where(hosts),
       hint: undoing
-        ? `copy the state directory of that cluster to ${directory}; if it is lost for good, name the cluster by its id: slipway reset --cluster-id ID`
-        : `copy the state directory of that cluster to ${directory}, from the machine where it was installed or with slipway state pull. If it is lost for good, slipway state recover takes the cluster over again. To use ${them} in another cluster, remove ${them} from that one first: slipway remove or slipway reset with its own cluster file`,
+        ? `copy the state directory of that cluster to ${directory}; if it is lost permanently, name the cluster by its id: slipway reset --cluster-id ID`
+        : `copy the state directory of that cluster to ${directory}, from the machine where it was installed or with slipway state pull. If it is lost permanently, slipway state recover takes the cluster over again. To use ${them} in another cluster, remove ${them} from that one first: slipway remove or slipway reset with its own cluster file`,
     },
   );
 }

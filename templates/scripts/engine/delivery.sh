@@ -38,8 +38,8 @@ s_unpack() {
   cd "$s_incoming" || exit
   [ "$s_checked" = "$7" ] || s_checked=$(nice openssl dgst -sha256 -r .archive 2>/dev/null || nice sha256sum .archive)
   [ "${s_checked%% *}" = "$7" ] || {
-    echo "$4: the bytes that arrived are not the ones that were sent"
-    echo "the next run checks its own copy of them, and makes a damaged one anew"
+    echo "$4: checksum mismatch after the transfer"
+    echo "the next run checks the cached copy, and replaces it if it is damaged"
     exit 1
   }
   s_share .archive "$7"

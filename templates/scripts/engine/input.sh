@@ -5,7 +5,7 @@
 
 s_in=$RUN/input.$$
 (umask 077; head -c "$BYTES" >"$s_in")
-[ "$(stat -c %s "$s_in")" = "$BYTES" ] || { rm -f "$s_in"; echo 'what was sent did not arrive whole'; exit 1; }
+[ "$(stat -c %s "$s_in")" = "$BYTES" ] || { rm -f "$s_in"; echo 'the transfer was incomplete'; exit 1; }
 exec <"$s_in"
 rm -f "$s_in"
 case $(dd --version 2>&1) in

@@ -16,16 +16,16 @@ s_follow_starts() {
 }
 s_wait() {
   s_seconds=$1 s_most=$2; shift 2
-  s_often='it ends again and again'
+  s_often='the unit keeps crashing'
   # A count is work for systemd, and most waits are over within two seconds: the first one comes then, unless a change may have to be put back.
   s_before=${s_change:+$(s_restarts "$@")}
   s_tick
   s_end=$((s_clock + s_seconds * 100)) s_counted=$s_clock
   until s_out=$(exec 2>&1 </dev/null; s_condition); do
-    case $? in 99) s_why='waiting will not change that' ;; *) s_why='' ;; esac
+    case $? in 99) s_why='waiting longer will not help' ;; *) s_why='' ;; esac
     s_began=$s_clock
     s_tick
-    [ "$s_clock" -lt "$s_end" ] || s_why="still not so after $s_seconds s"
+    [ "$s_clock" -lt "$s_end" ] || s_why="timed out after $s_seconds s"
     if [ $((s_clock - s_counted)) -ge 200 ]; then
       s_counted=$s_clock
       s_count=$(s_restarts "$@")
@@ -39,7 +39,7 @@ s_wait() {
           # One that ends again and again may run for this very moment.
           *) ! systemctl is-active --quiet "$s_unit" || { [ "$s_why" = "$s_often" ] && [ "$(s_restarts "$s_unit")" != 0 ]; } || continue ;;
         esac
-        echo "$s_unit is $(systemctl is-active "$s_unit"), restarted $(systemctl show -P NRestarts "$s_unit") times; its last words:"
+        echo "$s_unit is $(systemctl is-active "$s_unit"), restarted $(systemctl show -P NRestarts "$s_unit") times; its last log lines:"
         # Enough for a stack trace and the next start, which come after the line that explains; of all together 400 lines are kept.
         journalctl --no-pager -q -o short-iso -n "$(($# > 4 ? 40 : 80))" -u "$s_unit" || :
       done

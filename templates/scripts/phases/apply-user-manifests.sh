@@ -21,7 +21,7 @@ s_applied() {
 # Such as the port of a Service that has another name now.
 s_in_the_way() {
   if grep -q 'already' "$s_f.said" && [ "$(wc -l <"$s_f.all")" -gt "$(printf '%s\n' "$WANTED" | wc -l)" ]; then
-    echo 'What left the files is deleted only when these are applied. Where it is in their way, delete it with kubectl: slipway plan names it.'
+    echo 'Objects removed from the manifests are pruned only after the manifests are applied. If one conflicts with them, delete it with kubectl: slipway plan lists them.'
   fi
 }
 s_apply() {

@@ -20,5 +20,5 @@ END
 # (client-go, the backoff of tools/cache/reflector.go).
 s_note_controllers() { ! s_controllers_work 70 || : >"$WORKED"; }
 s_controllers_as_before() {
-  [ ! -e "$WORKED" ] || s_controllers_work 5 || { echo 'kube-controller-manager.service runs, and no controller of the cluster works any more'; exit 1; }
+  [ ! -e "$WORKED" ] || s_controllers_work 5 || { echo 'kube-controller-manager.service is running, but the controllers have stopped working'; exit 1; }
 }

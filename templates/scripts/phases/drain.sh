@@ -9,7 +9,7 @@ s_of_pods='{{range .items}}{{.metadata.namespace}}/{{.metadata.name}} {{.status.
 s_on_node="--field-selector=spec.nodeName=$NODE"
 s_budgets() {
   s_held "$s_on_node" |
-  while read -r s_node s_pod s_name s_wanted s_healthy s_expected; do echo "$s_pod $HELD $s_name wants $s_wanted healthy pods, and there are $s_healthy"; done
+  while read -r s_node s_pod s_name s_wanted s_healthy s_expected; do echo "$s_pod $HELD $s_name requires $s_wanted healthy pods, and has $s_healthy"; done
 }
 s_rest() {
   s_get pods -A "$s_on_node" -o go-template="$s_of_pods" |
@@ -17,7 +17,7 @@ s_rest() {
     case $s_owner in DaemonSet) continue ;; esac
     case $s_phase in Succeeded | Failed) [ -z "$s_finalizers" ] || echo "$s_pod $KEPT $s_finalizers"; continue ;; esac
     if [ -z "$s_until" ]; then [ "$s_owner" != - ] || echo "$s_pod $ALONE"
-    elif [ -n "$KUBELET" ]; then echo "$s_pod $ENDING $s_until, and is still there"
+    elif [ -n "$KUBELET" ]; then echo "$s_pod $ENDING $s_until, but still exists"
     elif [ "$(date -d "$s_until" +%s)" -ge "$(date +%s)" ]; then echo "$s_pod $AWAITED $s_until"; fi
   done
 }

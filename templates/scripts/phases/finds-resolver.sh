@@ -2,4 +2,4 @@
 # without it (kubernetes, GetPodDNS in pkg/kubelet/network/dns). One that was put back runs without the flag.
 
 [ -e "$FILE" ] || ! grep -qzxF -e "--resolv-conf=$FILE" "/proc/$(systemctl show -P MainPID kubelet.service)/cmdline" ||
-  s_not_yet "the kubelet would start no pod: its --resolv-conf, $FILE, is not there"
+  s_not_yet "the kubelet would start no pod: its --resolv-conf, $FILE, does not exist"

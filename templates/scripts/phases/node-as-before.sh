@@ -11,21 +11,21 @@ if grep -q '^well pod ' "$BEFORE"; then
   s_log=$(journalctl -q --since "@$(stat -c %Y "$BEFORE")" "_SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID kubelet.service)" -o cat |
     grep -F -e 'Pod admission denied' -e 'Finished populating initial' | grep -v -e 'operation.*resize' $(sed -n 's/^well resizing /-e /p' "$BEFORE")) || :
   s_lost=$(printf '%s\n' "$s_log" | grep -F -e "$(sed -n 's/^well pod .* //p' "$BEFORE")") &&
-    { printf '%s\n' 'kubelet.service has turned away pods that were ready:' "$s_lost"; exit 99; }
+    { printf '%s\n' 'kubelet.service has rejected pods that were ready:' "$s_lost"; exit 99; }
 fi
-s_now=$(s_seen) || s_not_yet 'the API does not answer the node'
+s_now=$(s_seen) || s_not_yet 'the node cannot reach the API'
 s_of() { printf '%s\n' "$s_now" | sed -n "s/^$1 //p"; }
 if grep -qx 'well node' "$BEFORE"; then
   s_told=$(date -d "$(s_of told)" +%s)
-  [ "$s_told" -ge "$s_since" ] || s_not_yet 'kubelet.service runs, and has not told the API of its node since it was started'
-  [ -z "$(s_of ill | grep -x node)" ] || s_not_yet "the node was ready before, and is not: kubelet.service says $(s_of said)"
+  [ "$s_told" -ge "$s_since" ] || s_not_yet 'kubelet.service is running, but has not reported the node status since it started'
+  [ -z "$(s_of ill | grep -x node)" ] || s_not_yet "the node is no longer ready: kubelet.service reports $(s_of said)"
   # It may tell every few seconds.
   [ $((s_told - s_since)) -gt 60 ] || s_since=$s_told
 fi
 # Where the log does not say that it has looked, a quarter of a minute does.
 case $s_log in
   *'Finished populating'*) ;;
-  *) ! grep -q '^well pod ' "$BEFORE" || [ $(($(date +%s) - s_since)) -ge 15 ] || s_not_yet 'kubelet.service runs, and has not looked at its pods yet' ;;
+  *) ! grep -q '^well pod ' "$BEFORE" || [ $(($(date +%s) - s_since)) -ge 15 ] || s_not_yet 'kubelet.service is running, but has not admitted its pods yet' ;;
 esac
-s_ill=$(s_of 'ill pod' | while read -r s_pod s_uid; do ! grep -qFx "well pod $s_pod $s_uid" "$BEFORE" || echo "the pod $s_pod was ready before, and is not"; done)
+s_ill=$(s_of 'ill pod' | while read -r s_pod s_uid; do ! grep -qFx "well pod $s_pod $s_uid" "$BEFORE" || echo "the pod $s_pod is no longer ready"; done)
 [ -z "$s_ill" ] || s_not_yet "$s_ill"

@@ -3,6 +3,6 @@
 $KUBECTL wait --for=delete "node/$NODE" --timeout=120s || {
   s_held=$($KUBECTL get node "$NODE" --ignore-not-found -o 'jsonpath={.metadata.finalizers[*]}')
   echo "the node $NODE is held by its finalizers: $s_held"
-  echo "where their controllers are gone for good: kubectl patch node $NODE -p '{\"metadata\":{\"finalizers\":null}}'"
+  echo "if their controllers no longer exist: kubectl patch node $NODE -p '{\"metadata\":{\"finalizers\":null}}'"
   exit 1
 }

@@ -20,7 +20,7 @@ s_prune() {
   if [ -n "$LEFT" ]; then
     s_live "$WANTED" >"$s_f.wanted" || return
     s_delete "$FIRST" --timeout=60s || {
-      echo 'Nothing else is deleted while these are there: their operator may be among it. See their metadata.finalizers, and delete what still uses them.'
+      echo 'Nothing else is pruned while these exist, because their operator might be deleted too. Check their metadata.finalizers, and delete what still uses them.'
       return 1
     }
     s_delete "$LEFT" --wait=false || return

@@ -19,7 +19,7 @@ s_bridge=$(ip -4 -o address show dev cni0 2>/dev/null | awk '{ print $4 }')
 systemctl stop kubelet.service
 s_n=0
 while s_pids=$(s_in_pods | sort -u) && [ -n "$s_pids" ]; do
-  s_n=$((s_n + 1)); [ $s_n -lt 300 ] || { echo "processes of pods do not end: $s_pids"; exit 1; }
+  s_n=$((s_n + 1)); [ $s_n -lt 300 ] || { echo "pod processes cannot be killed: $s_pids"; exit 1; }
   kill -9 $s_pids 2>/dev/null || :
   sleep 0.1
 done

@@ -28,11 +28,11 @@ s_rewrite() {
   s_before='' s_refusals=''
   while :; do
     s_left=$(s_former)
-    case $s_left in @all) return 0 ;; *@all) s_left=${s_left%?@all} ;; *) echo 'etcd does not tell what it has'; return 1 ;; esac
+    case $s_left in @all) return 0 ;; *@all) s_left=${s_left%?@all} ;; *) echo 'cannot list the keys in etcd'; return 1 ;; esac
     s_count=$(printf '%s\n' "$s_left" | wc -l)
     if [ -n "$s_before" ] && [ "$s_count" -ge "$s_before" ]; then
       printf '%s\n' "$s_refusals" | tail -n 5 | cut -c 1-400
-      echo "$s_count of the Secrets and ConfigMaps cannot be written, and still need the former key:"
+      echo "$s_count of the Secrets and ConfigMaps cannot be written, and still need the previous key:"
       printf '%s\n' "$s_left" | head -n 10
       return 1
     fi

@@ -13,8 +13,8 @@ s_note_token() { s_new=$(s_token) && [ "$(s_review "$s_new")" = true ] && (umask
 s_tokens_as_before() {
   [ -s "$EARLIER" ] || return 0
   s_said=$(s_review "$(s_token)") || :
-  [ "$s_said" = true ] || { echo "kube-apiserver.service is ready, and refuses the tokens that it signs: $s_said"; exit 1; }
+  [ "$s_said" = true ] || { echo "kube-apiserver.service is ready, but rejects the tokens that it signs: $s_said"; exit 1; }
   # Whoever replaces the key means its tokens to end.
   s_said=$(s_review "$(cat "$EARLIER")") || :
-  case $s_said in *'token audiences'*) echo "kube-apiserver.service is ready, and refuses the tokens that pods have: $s_said"; exit 1 ;; esac
+  case $s_said in *'token audiences'*) echo "kube-apiserver.service is ready, but rejects the tokens of existing pods: $s_said"; exit 1 ;; esac
 }

@@ -13,7 +13,7 @@ s_tell() {
     s_map delete --ignore-not-found --wait=false >/dev/null || return
     # The first to write it may not be the one that is behind.
     sleep 2
-    echo "an API server still believes an authority that $s_file does not have: see $s_key in the ConfigMap kube-system/extension-apiserver-authentication"
+    echo "an API server still trusts a CA that $s_file does not have: see $s_key in the ConfigMap kube-system/extension-apiserver-authentication"
     return 1
   done
 }

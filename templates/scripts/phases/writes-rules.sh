@@ -12,5 +12,5 @@ s_writes_rules() {
 # Before a change, and after it, behind node-as-before.sh: what did not work before, by the file BEFORE, is not asked for.
 s_note_rules() { ! s_writes_rules || echo 'well rules' >>"$BEFORE"; }
 s_rules_as_before() {
-  ! grep -qx 'well rules' "$BEFORE" || s_writes_rules || s_not_yet 'kube-proxy.service runs, and has not written the rules of Services since it was started'
+  ! grep -qx 'well rules' "$BEFORE" || s_writes_rules || s_not_yet 'kube-proxy.service is running, but has not synced the Service rules since it started'
 }

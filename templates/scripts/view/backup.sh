@@ -8,7 +8,7 @@ s_service=$(systemctl is-active "$SERVICE")
 echo "service $s_service"
 if [ "$s_service" = failed ] && [ ! -s "$RESULTS/failure" ]; then
   s_begun=$(TZ=UTC systemctl show --value -p ExecMainStartTimestamp "$SERVICE")
-  echo "failure $(date -d "$s_begun" +%s) it could not note why, as on a full disk"
+  echo "failure $(date -d "$s_begun" +%s) the cause could not be recorded; the disk may be full"
 fi
 for s_r in success failure; do sed "s/^/$s_r /" "$RESULTS/$s_r" 2>/dev/null; done
 # The last run that this host completed or left to another member; without one, systemd's stamp dates from the start of the timer.

@@ -342,7 +342,7 @@ describe('a cluster of one control plane and one worker', () => {
     const held = await watched(lab, ['remove', 'w-2', '--timeout', '3', '--yes'], (event) => {
       if (event.code === 'step.progress') told.push(event.text);
     });
-    const budget = /^default\/held-\S+ may not be evicted: the disruption budget held wants 1 healthy pods, and there are 1$/;
+    const budget = /^default\/held-\S+ cannot be evicted: the PodDisruptionBudget held requires 1 healthy pods, and has 1$/;
     expect([held.exitCode, held.stderr]).toEqual([1, expect.stringContaining('[DRAIN_FAILED]')]);
     expect(told).toContainEqual(expect.stringMatching(budget));
     expect(held.stderr.split('\n').map((line) => line.replace(/^ +\| /, ''))).toContainEqual(expect.stringMatching(budget));

@@ -21,7 +21,7 @@ describe('an apply whose unit does not come up', () => {
     const { exitCode, stderr } = await lab.slipway('apply', '--yes');
     expect(exitCode).toBe(1);
     expect(stderr).toMatch(/cp-1: could not wait until the API server is ready/);
-    expect(stderr).toContain('it ends again and again');
+    expect(stderr).toContain('the unit keeps crashing');
     expect(stderr).toMatch(/\| +Error: invalid argument "many" for "--max-requests-inflight" flag/);
     expect(stderr).toMatch(/next: its settings cannot be read: check components\.\*\.args in the cluster file/);
     expect(stderr).toMatch(/run the same command again/);

@@ -77,6 +77,6 @@ test('an archive that has rotted in the cache fails one delivery, and is made an
   // As a disk does it: size and times tell nothing.
   await remember(archive.path);
 
-  expect((await deliver()).failures).toMatchObject([{ evidence: expect.stringContaining('not the ones that were sent') }]);
+  expect((await deliver()).failures).toMatchObject([{ evidence: expect.stringContaining('checksum mismatch after the transfer') }]);
   expect(await deliver()).toMatchObject({ done: 1, failures: [] });
 });

@@ -41,7 +41,7 @@ test('a worker is planned while another worker and the control plane are down', 
   expect([code, err.split('\n').filter((line) => /down-/.test(line))]).toEqual([
     0,
     [
-      expect.stringMatching(/^warning: down-cp: left out: /),
+      expect.stringMatching(/^warning: down-cp: skipped: /),
       expect.stringContaining('labels and taints of up-w are not set: that is done through a control plane, and --limit has none'),
     ],
   ]);

@@ -41,7 +41,7 @@ describe('a cluster that has been in use', () => {
     const { exitCode, stderr } = await lab.slipway('remove', 'w-1', '--yes', '--timeout', '10');
     expect([exitCode, stderr]).toEqual([
       1,
-      expect.stringContaining('default/kept has ended, and is kept by its finalizers: example.com/gone'),
+      expect.stringContaining('default/kept has terminated, but is held by its finalizers: example.com/gone'),
     ]);
     await lab.ok('remove', 'w-1', '--yes', '--force');
   });

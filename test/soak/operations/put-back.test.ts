@@ -34,7 +34,7 @@ describe('a setting with which all units come up, and the API never hears of the
       1,
       expect.stringMatching(/w-1: could not wait .*; the change was rolled back, and the component is healthy again/),
     ]);
-    expect(stderr).toContain('kubelet.service runs, and has not told the API of its node since it was started');
+    expect(stderr).toContain('kubelet.service is running, but has not reported the node status since it started');
     expect(stderr).toMatch(/\| +E\d{4} .*nobody/);
     expect(await lab.on('w-2', KUBELET)).toBe(before['w-2']);
 
@@ -83,18 +83,18 @@ describe('a setting with which a daemon calls itself healthy, and does no work',
       lab,
       'kube-proxy: { args: { detect-local-mode: BridgeInterface, pod-bridge-interface: longer-than-any-link } }',
     );
-    expect(said).toContain('kube-proxy.service runs, and has not written the rules of Services since it was started');
+    expect(said).toContain('kube-proxy.service is running, but has not synced the Service rules since it started');
     expect(await lab.on('w-1', 'systemctl show -P MainPID kube-proxy')).toBe(before);
   });
 
   test.each([
     ['the kubelet lacks its resolv.conf', 'kubelet: { args: { resolv-conf: /no/such } }', 'the kubelet would start no pod'],
     ['the scheduler watches what is not served', 'kube-scheduler: { args: { feature-gates: GenericWorkload=true } }', 'sched-handler-sync'],
-    ['pods have tokens for another audience', 'kube-apiserver: { args: { api-audiences: vault } }', 'refuses the tokens that pods have'],
+    ['pods have tokens for another audience', 'kube-apiserver: { args: { api-audiences: vault } }', 'rejects the tokens of existing pods'],
     [
       'the API server does not know the key that it signs with',
       'kube-apiserver: { args: { service-account-key-file: /etc/kubernetes/pki/ca.crt } }',
-      'refuses the tokens that it signs',
+      'rejects the tokens that it signs',
     ],
   ])('is put back where %s', async (_, components, words) => {
     expect(await failedWith(lab, components)).toContain(words);
@@ -119,7 +119,7 @@ describe('a setting with which a daemon calls itself healthy, and does no work',
     await lab.kubectl(sh`run large --image ${container.image} --overrides ${overrides}`);
     await lab.kubectl('wait pod large --for condition=Ready --timeout 90s');
     const said = await failedWith(lab, 'kubelet: { args: { system-reserved: memory=1Gi } }');
-    expect(said).toMatch(/has turned away pods that were ready:\n.*default\/large.*OutOfmemory/);
+    expect(said).toMatch(/has rejected pods that were ready:\n.*default\/large.*OutOfmemory/);
     await lab.ok('apply', '--yes');
   });
 
@@ -140,7 +140,7 @@ describe('a setting with which a daemon calls itself healthy, and does no work',
       await lab.kubectl('-n kube-system rollout status deployment/coredns --timeout=120s');
     }
     await writeFile(file, text);
-    expect(await failedWith(lab, '')).toContain('refuses the tokens that pods have');
+    expect(await failedWith(lab, '')).toContain('rejects the tokens of existing pods');
   });
 });
 

@@ -52,5 +52,5 @@ test('a backup that fails where it cannot even note that is told of', async () =
   // Times are told in whole seconds.
   await lab.on('cp-1', 'until [ "$(date +%s)" -gt "$(cut -d " " -f 1 /var/lib/slipway/backup/success)" ]; do sleep 0.1; done');
   await lab.on('cp-1', '! systemctl start slipway-backup');
-  expect(await lab.slipway('verify')).toMatchObject({ exitCode: 1, stdout: expect.stringContaining('it could not note why') });
+  expect(await lab.slipway('verify')).toMatchObject({ exitCode: 1, stdout: expect.stringContaining('the cause could not be recorded') });
 });

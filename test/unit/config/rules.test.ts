@@ -262,9 +262,9 @@ const PROBLEMS: [string, string, string[]][] = [
       '4:74 spec.network.nodeCidrs[0]: "fd00::/64" is an IPv6 network, and Slipway builds IPv4 clusters only',
       '4:87 spec.network.nodeCidrs[1]: "10.0.0.1/24" has host bits set | Write 10.0.0.0/24.',
       '4:100 spec.network.nodeCidrs[2]: "10.0.0.0/24,fd00::/64" is more than one network; dual-stack clusters are not supported',
-      '4:125 spec.network.nodeCidrs[3]: "127.0.0.0/8" lies in a range that is reserved (loopback)',
-      '4:138 spec.network.nodeCidrs[4]: "169.254.0.0/16" lies in a range that is reserved (link-local)',
-      '4:154 spec.network.nodeCidrs[5]: "224.0.0.0/4" lies in a range that is reserved (multicast)',
+      '4:125 spec.network.nodeCidrs[3]: "127.0.0.0/8" is in a reserved range (loopback)',
+      '4:138 spec.network.nodeCidrs[4]: "169.254.0.0/16" is in a reserved range (link-local)',
+      '4:154 spec.network.nodeCidrs[5]: "224.0.0.0/4" is in a reserved range (multicast)',
     ],
   ],
   [

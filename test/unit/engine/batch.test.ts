@@ -373,6 +373,6 @@ describe.each(['dash', 'bash'])('a batch of steps under %s', (shell) => {
 
   test('gives up on one that goes on ending', async () => {
     restarting(12);
-    expect((await run([waitFor('false')], { shell })).reports).toContainEqual({ kind: 'output', text: 'it ends again and again' });
+    expect((await run([waitFor('false')], { shell })).reports).toContainEqual({ kind: 'output', text: 'the unit keeps crashing' });
   });
 });

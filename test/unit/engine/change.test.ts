@@ -259,7 +259,7 @@ describe('a change', () => {
     writeFileSync(join(root, 'bin/journalctl'), '#!/bin/sh\necho "$* of its log"\n', { mode: 0o755 });
     const last: Action = { ...gate('echo daemon.service runs, and nobody hears of it; false'), units: ['daemon.service', 'other.service'] };
     const [failure] = (await play(change('bad', last))).failures;
-    expect(failure!.evidence).toMatch(/ its last words:\n.* -u daemon.service of its log$/m);
+    expect(failure!.evidence).toMatch(/ its last log lines:\n.* -u daemon.service of its log$/m);
     expect(failure!.evidence).not.toContain('other.service');
   });
 

@@ -117,8 +117,7 @@ test('a run that finds the host locked takes nothing away from the one at work',
 test('of bytes with another digest nothing stays', async () => {
   const host = shellHost('h', { root });
   expect(await deliver(host, { sha256: '0'.repeat(64) })).toContain(
-    'the bytes that arrived are not the ones that were sent\n' +
-      'the next run checks its own copy of them, and makes a damaged one anew\n@t failed 0',
+    'checksum mismatch after the transfer\n' + 'the next run checks the cached copy, and replaces it if it is damaged\n@t failed 0',
   );
   expect(filesOn(host)).toEqual([]);
 });

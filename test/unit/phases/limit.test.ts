@@ -163,7 +163,7 @@ describe('gathering with a limit', () => {
     const { events, result } = asking(['w-1'], down('cp-1'));
     expect(Object.keys((await result).context.facts)).toEqual(['w-1']);
     expect(events.filter(({ code }) => code === 'warning')).toEqual([
-      { code: 'warning', host: 'cp-1', message: 'left out: cp-1 does not answer', hint: 'Is it up?' },
+      { code: 'warning', host: 'cp-1', message: 'skipped: cp-1 does not answer', hint: 'Is it up?' },
     ]);
   });
 

@@ -67,20 +67,20 @@ describe('the gate of a node', () => {
       'the node is not ready any more',
       {},
       { node: false },
-      'the node was ready before, and is not: kubelet.service says KubeletNotReady: "no network"',
+      'the node is no longer ready: kubelet.service reports KubeletNotReady: "no network"',
     ],
     [
       'its kubelet has not told of it since its restart',
       {},
       { told: '2026-12-17T11:59:59Z' },
-      'kubelet.service runs, and has not told the API of its node since it was started',
+      'kubelet.service is running, but has not reported the node status since it started',
     ],
     ['the node was not ready before either', { node: false }, { node: false, told: '2026-12-17T11:00:00Z' }, undefined],
     [
       'a pod is not ready any more',
       { pods: { 'a/b': true, 'a/c': true } },
       { pods: { 'a/b': false, 'a/c': true } },
-      'the pod a/b was ready before, and is not',
+      'the pod a/b is no longer ready',
     ],
     ['a pod is gone, and another is not ready yet', { pods: { 'a/b': true } }, { pods: { 'a/c': false } }, undefined],
     ['a pod was not ready before either', { pods: { 'a/b': false } }, { pods: { 'a/b': false } }, undefined],
@@ -96,7 +96,7 @@ describe('the gate of a node', () => {
     await says({ pods: { 'a/b': true }, told: '2026-12-17T12:00:30Z' });
     await run('before');
     await stub('date', '[ "$1" = -d ] && exec /bin/date "$@"; /bin/date -d 2026-12-17T12:00:31Z "$@"');
-    expect(await run('condition')).toMatchObject({ exitCode: 1, stdout: 'kubelet.service runs, and has not looked at its pods yet' });
+    expect(await run('condition')).toMatchObject({ exitCode: 1, stdout: 'kubelet.service is running, but has not admitted its pods yet' });
     await stub('journalctl', 'echo Finished populating initial desired state of world');
     expect(await run('condition')).toMatchObject({ exitCode: 0 });
   });
@@ -107,7 +107,7 @@ describe('the gate of a node', () => {
     await stub('journalctl', 'echo Pod admission denied podUID=new; echo Pod admission denied podUID=uid operation=resize');
     expect(await run('condition')).toMatchObject({ exitCode: 0 });
     await stub('journalctl', 'echo Pod admission denied podUID=uid');
-    expect(await run('condition')).toMatchObject({ exitCode: 99, stdout: expect.stringContaining('has turned away pods that were ready') });
+    expect(await run('condition')).toMatchObject({ exitCode: 99, stdout: expect.stringContaining('has rejected pods that were ready') });
   });
 
   test('is passed with a pod that waited for room to grow, of which an older kubelet says the same', async () => {
@@ -122,7 +122,7 @@ describe('the gate of a node', () => {
     await says({});
     await run('before');
     await stub('kubectl', 'echo refused >&2; exit 1');
-    expect(await run('condition')).toMatchObject({ exitCode: 1, stdout: 'the API does not answer the node', stderr: 'refused' });
+    expect(await run('condition')).toMatchObject({ exitCode: 1, stdout: 'the node cannot reach the API', stderr: 'refused' });
   });
 
   test('asks its units alone where the node could not ask the API before', async () => {

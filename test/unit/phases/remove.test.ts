@@ -185,12 +185,15 @@ describe('a drain that failed', () => {
   test('names what is left, and what would let it go', () => {
     const explained = explainDrain(
       failed(
-        'default/one may not be evicted: the disruption budget one wants 1 healthy pods, and there are 1',
-        'default/bare has no controller that would start it again elsewhere',
+        'default/one cannot be evicted: the PodDisruptionBudget one requires 1 healthy pods, and has 1',
+        'default/bare has no controller to recreate it on another node',
       ),
     )!;
     expect(explained.code).toBe('DRAIN_FAILED');
-    expect(explained.evidence.split('\n')).toEqual([expect.stringContaining('budget one'), expect.stringContaining('default/bare')]);
+    expect(explained.evidence.split('\n')).toEqual([
+      expect.stringContaining('PodDisruptionBudget one'),
+      expect.stringContaining('default/bare'),
+    ]);
     expect(explained.hint).toMatch(
       /^w-1 stays cordoned, and nothing else was done to it: .*PodDisruptionBudgets.*--force.*kubectl uncordon w-1/,
     );
@@ -199,7 +202,7 @@ describe('a drain that failed', () => {
   test('keeps what the API server said of a pod under two budgets, whatever else is left', () => {
     const said =
       'error when evicting pods/"web-1" -n "shop": This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.';
-    const explained = explainDrain(`${said}\n${said}\n${failed('default/slow was told to end by noon, and is still there')}`)!;
+    const explained = explainDrain(`${said}\n${said}\n${failed('default/slow should have terminated by noon, but still exists')}`)!;
     expect(explained.evidence.split('\n')).toEqual([
       expect.stringContaining('shop/web-1 has more than one PodDisruptionBudget'),
       expect.stringContaining('default/slow'),
@@ -223,7 +226,7 @@ describe('a drain that failed', () => {
       return explainDrain(spawnSync('sh', ['-euc', kubectl + script], { encoding: 'utf8' }).stdout);
     };
     expect(explained(false)).toMatchObject({
-      evidence: expect.stringMatching(/^default\/slow .* until 2999\S+$/),
+      evidence: expect.stringMatching(/^default\/slow .* ends at 2999\S+$/),
       hint: expect.stringMatching(/: wait until their grace period ends, .*--force, which gives them one second/),
     });
     expect(explained(true)).toMatchObject({
@@ -233,7 +236,7 @@ describe('a drain that failed', () => {
   });
 
   test('is nothing else', () => {
-    expect(explainDrain('kubelet.service is failed, its last words:')).toBeUndefined();
+    expect(explainDrain('kubelet.service is failed, its last log lines:')).toBeUndefined();
   });
 });
 

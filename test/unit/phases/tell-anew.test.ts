@@ -41,7 +41,7 @@ test.each([0, 1, 3])('what extension API servers are told is deleted until it ha
 });
 
 test('an API server that never forgets a former authority is a failure', async () => {
-  expect((await told(99)).failure).toMatch(/still believes an authority that \S+front-proxy-ca.crt does not have/);
+  expect((await told(99)).failure).toMatch(/still trusts a CA that \S+front-proxy-ca.crt does not have/);
 });
 
 test("authorities from a file of the user's are not taken for former ones", async () => {

@@ -84,9 +84,9 @@ describe('a certificate is issued', () => {
     ['missing on host: /etc/kubernetes/pki/apiserver.key', { hostKeySha256: undefined }],
     ['differs from what was issued: /etc/kubernetes/pki/apiserver.crt', { hostCertificateSha256: 'e'.repeat(64) }],
     ['differs from what was issued: /etc/kubernetes/pki/apiserver.key', { hostKeySha256: 'e'.repeat(64) }],
-    ['authority changed', { authority: { ...authority, generation: 2 } }],
-    ['authority changed', { authority: undefined }],
-    ['authority changed', { spec: spec({ authority: 'etcd', commonName: 'other' }) }],
+    ['CA changed', { authority: { ...authority, generation: 2 } }],
+    ['CA changed', { authority: undefined }],
+    ['CA changed', { spec: spec({ authority: 'etcd', commonName: 'other' }) }],
     [
       'specification changed: IP addresses (was 10.0.0.11 10.96.0.1 127.0.0.1, now 10.0.0.12)',
       { spec: spec({ ipAddresses: ['10.0.0.12'] }) },

@@ -68,7 +68,7 @@ describe.each(['10.0.0.11', 'first.example.com'])('where %s, a control plane wit
 
   test('a backup is taken on another one, and says who was left out', async () => {
     await backUp(opened());
-    expect(events).toContainEqual({ code: 'warning', host: first, message: 'left out: no answer' });
+    expect(events).toContainEqual({ code: 'warning', host: first, message: 'skipped: no answer' });
     expect(events).toContainEqual(expect.objectContaining({ detail: expect.stringContaining('snapshot on host-12') }));
   });
 

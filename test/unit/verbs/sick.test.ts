@@ -136,7 +136,7 @@ test('a lost quorum is named before all that goes with it, and a restore as the 
   const etcd = 'HTTP 503\n{"health":"false","reason":"RAFT NO LEADER"}\n@members\nError: context deadline exceeded\n@status';
   expect((await problemsOf(withUnread(running()), { etcd }))[0]).toMatchObject({
     what: 'etcd has no quorum',
-    next: expect.stringMatching(/^bring members back .*only if they are gone for good: slipway restore --from-member cp-1$/),
+    next: expect.stringMatching(/^bring members back .*only if they are lost permanently: slipway restore --from-member cp-1$/),
   });
 });
 

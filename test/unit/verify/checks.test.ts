@@ -92,8 +92,8 @@ describe('units', () => {
 
     test.each([
       ['kube-apiserver-fence.service', 'an API server that loses its etcd keeps its clients'],
-      ['etcd-defrag.timer', 'etcd never gives back the space that it no longer needs'],
-      ['slipway-certificates.timer', 'nobody is warned before certificates end'],
+      ['etcd-defrag.timer', 'etcd never reclaims unused disk space'],
+      ['slipway-certificates.timer', 'there is no warning before certificates expire'],
     ])('warn of a stopped %s, and tell what is lost', (name, loss) => {
       expect(without(name)).toEqual(Array(2).fill(`warn cp-1: ${name} is inactive, so ${loss}`));
     });

@@ -78,8 +78,8 @@ test('there is no hint for what is not known', () => {
 test('what a failed wait printed is cut down to what explains it', () => {
   const evidence = [
     'kube-apiserver is activating',
-    'it ends again and again',
-    'kube-apiserver.service is activating, restarted 13 times; its last words:',
+    'the unit keeps crashing',
+    'kube-apiserver.service is activating, restarted 13 times; its last log lines:',
     '2026-11-21T08:35:10+0000 cp-1 kube-apiserver[123]: I1121 08:35:10.000000 123 options.go:1] small talk',
     '2026-11-21T08:35:10+0000 cp-1 kube-apiserver[123]: Error: listen tcp 0.0.0.0:6443: bind: address already in use',
     "2026-11-21T08:35:11+0000 cp-1 systemd[1]: kube-apiserver.service: Failed with result 'exit-code'.",

@@ -23,7 +23,7 @@ while s_pids=$(s_left | sort -u) && [ -n "$s_pids" ]; do
   s_n=$((s_n + 1))
   if [ $s_n -ge 300 ]; then
     ps -o pid,comm,stat,wchan:32 -p "$(echo $s_pids | tr ' ' ,)" || :
-    echo 'these processes of pods do not end, as when they wait for storage that is gone: reboot the host, where nothing of the cluster starts any more'
+    echo 'these pod processes cannot be killed, possibly because their storage is gone: reboot the host; no cluster component will start again'
     exit 1
   fi
   kill -9 $s_pids 2>/dev/null || :
