@@ -4,7 +4,7 @@ export function list(words: readonly string[]): string {
 }
 
 /** So many names are taken in at a glance. */
-const FEW = 6;
+export const FEW = 6;
 
 /** As `list`, of hosts or other things; of many of them only how many, and some. */
 export function several(names: readonly string[], things = 'hosts'): string {

@@ -37,9 +37,10 @@ export function shown(text: string, columns = Infinity): string {
   if (text.startsWith(whole)) return escaped(text.slice(whole.length));
   // One character for each sequence of ours, which no other text has then, so that redaction sees words and not colours.
   const plain = text.replaceAll(marked, (_, sequence: string | undefined) => sequence ?? '\ufffd');
-  return fitted(escaped(redact(plain)), columns)
-    .replaceAll('\u00a0', ' ')
-    .replaceAll(/[\ue000-\ue0ff]/g, (character) => sequences[character.charCodeAt(0) - 0xe000] ?? '');
+  return fitted(escaped(redact(plain)), columns).replaceAll(
+    /[\ue000-\ue0ff]/g,
+    (character) => sequences[character.charCodeAt(0) - 0xe000] ?? '',
+  );
 }
 
 /** Also right inside the strings of a JSON document, where it is the same character. */
@@ -53,8 +54,8 @@ export function widthOf(text: string): number {
 }
 
 /**
- * Lines that are longer than so many columns, broken between words. What goes on stands below where the line began: behind its indentation, its first
- * column, or the mark of somebody else's words.
+ * Lines that are longer than so many columns, broken between words. Continuation lines are indented past the line's own indentation and its first column,
+ * quotation bar, or `+`, `~` or `-` sign (whose color codes are private-use characters here).
  */
 export function fitted(text: string, columns: number): string {
   return text
@@ -64,7 +65,7 @@ export function fitted(text: string, columns: number): string {
 }
 
 function brokenLine(line: string, columns: number): string {
-  const [start] = /^ *(?:\| |\S+ {2,})?/.exec(line)!;
+  const [start] = /^ *(?:\| |\S+ {2,}|\p{Co}*[+~-]\p{Co}* )?/u.exec(line)!;
   const room = columns - widthOf(start);
   // Too narrow for columns: then only the indentation stays.
   const first = room < columns / 2 ? /^ */.exec(line)![0] : start;
@@ -79,9 +80,6 @@ function brokenLine(line: string, columns: number): string {
   }
   return lines.map((one, i) => `${i === 0 ? first : next}${one}`.trimEnd()).join('\n');
 }
-
-/** Words that stay in one line. */
-export const joined = (text: string): string => text.replaceAll(' ', '\u00a0');
 
 /** How wide text may be: as the terminal is; where there is none, as wide as it likes. */
 export function columnsOf(out: Writable): number {

@@ -1,114 +1,63 @@
 import { groupBy } from '../../base/group.ts';
-import { andMore, several } from '../../base/words.ts';
-import { OPENED_PORTS } from '../../components/forwarding.ts';
-import { OPERATOR, type Step } from '../../engine/step.ts';
-import { fetchStep, shareStep } from '../../phases/steps/step-ids.ts';
-import { joined } from '../writer.ts';
+import { FEW, list, several } from '../../base/words.ts';
+import { hostsOf, type Plan } from '../../engine/plan.ts';
+import { OPERATOR } from '../../engine/step.ts';
+import { componentOf, KINDS, type Change } from './plan-changes.ts';
 
-/** Reasons that say no more than that the step is planned. */
-const plain = ['new', 'missing', 'not done', 'to be done', 'to be seen'];
+/** The changes that exactly these hosts have in common. */
+export interface HostGroup {
+  hosts: string[];
+  changes: Pick<Change, 'kind' | 'text'>[];
+}
 
-const FILES: readonly Step['action']['kind'][] = ['file', 'directory', 'link', 'artefact'];
+/** Lists each change once, sorted by kind. The operator's machine comes first, then the groups from largest to smallest. */
+export function hostGroups(plan: Plan, changes: readonly Change[]): HostGroup[] {
+  const hosts = hostsOf(plan);
+  const order = new Map([OPERATOR, ...hosts].map((host, i) => [host, i]));
+  const names = new Set([...hosts, ...plan.steps.flatMap(({ concerns }) => concerns ?? [])]);
+  const kinds = Object.keys(KINDS);
+  const distinct = [...groupBy(folded(changes, names), ({ text }) => text)]
+    .map(([text, same]) => ({
+      kind: same[0]!.kind,
+      text,
+      hosts: [...new Set(same.map(({ step }) => step.host))].sort((a, b) => order.get(a)! - order.get(b)!),
+    }))
+    .sort((a, b) => kinds.indexOf(a.kind) - kinds.indexOf(b.kind));
+  const isLocal = (group: HostGroup): number => Number(group.hosts[0] === OPERATOR);
+  return [...groupBy(distinct, (change) => change.hosts.join()).values()]
+    .map((same): HostGroup => ({ hosts: same[0]!.hosts, changes: same }))
+    .sort((a, b) => isLocal(b) - isLocal(a) || b.hosts.length - a.hosts.length);
+}
 
-/** The daemon that a step starts, without `.service`; undefined: it starts none. */
-const daemonOf = ({ action }: Step): string | undefined =>
-  action.kind === 'unit' && action.running !== false ? action.name.replace(/\.service$/, '') : undefined;
+/** Gives one text to many changes that differ only in the host that they name: `uncordon 300 hosts (w-1, ...)`. */
+function folded(changes: readonly Change[], hosts: ReadonlySet<string>): Change[] {
+  const parsed = changes.map((change) => {
+    const words = change.text.split(/([\w.-]+)/);
+    const at = words.findIndex((word) => hosts.has(word));
+    return { change, host: words[at], around: at < 0 ? [change.text] : [words.slice(0, at).join(''), words.slice(at + 1).join('')] };
+  });
+  return [...groupBy(parsed, ({ around }) => around.join('\0')).values()].flatMap((similar) => {
+    const named = [...new Set(similar.flatMap(({ host }) => host ?? []))];
+    return similar.map(({ change, around }) => (named.length > FEW ? { ...change, text: around.join(several(named)) } : change));
+  });
+}
 
-const isInstalled = (step: Step): boolean => daemonOf(step) !== undefined && step.reason === 'new';
+/** `2 to add, 3 to change, 0 to delete; restarts kubelet`. A change counts once for each host. */
+export function totalsText({ steps }: Plan, changes: readonly Change[]): string {
+  // A removal that itemizes what it deletes is counted by those items.
+  const counted = changes.filter(({ kind, step }) => kind !== 'remove' || step.deletes === undefined);
+  const total = (effect: (typeof KINDS)[Change['kind']]): number => counted.filter(({ kind }) => KINDS[kind] === effect).length;
+  const deletions = steps.flatMap(({ deletes = [] }) => deletes).length;
+  const restarts = restarted(changes);
+  const totals = `${total('add')} to add, ${total('change')} to change, ${total('delete') + deletions} to delete`;
+  return restarts.length === 0 ? totals : `${totals}; restarts ${list(restarts)}`;
+}
 
-/** What a plan comes to: each kind of thing, and what of it on which hosts. */
-export function summaryOf(steps: readonly Step[]): { kind: string; lines: string[] }[] {
-  const fresh = new Set(steps.filter(isInstalled).map(({ host }) => host));
-  const why = reasonsAmong(steps);
-  const versions = new Map(
-    steps.flatMap(({ host, action }) => (action.kind === 'artefact' ? [[`${host} ${action.name}`, action.version]] : [])),
+function restarted(changes: readonly Change[]): string[] {
+  const units = changes.flatMap(({ kind, step: { action } }) =>
+    kind === 'restart' && action.kind === 'unit' ? [action.name, ...(action.clients ?? [])] : [],
   );
-  const kinds: Record<string, (step: Step) => string | undefined> = {
-    install(step) {
-      if (!isInstalled(step)) return undefined;
-      const name = daemonOf(step)!;
-      const version = versions.get(`${step.host} ${name}`);
-      return version === undefined ? name : joined(`${name} ${version}`);
-    },
-    packages: ({ action }) => (action.kind === 'package' ? action.names.join(', ') : undefined),
-    firewall: ({ action, reason }) =>
-      action.kind === 'file' && action.path === OPENED_PORTS && 'text' in action.content && reason === 'missing'
-        ? openedText(action.content.text)
-        : undefined,
-    restart: (step) => (daemonOf(step) === undefined || isInstalled(step) ? undefined : joined(`${daemonOf(step)!} (${why(step)})`)),
-    // What belongs to an installation goes without saying, but for what hosts do for each other.
-    do(step) {
-      if (step.id === shareStep) return step.summary;
-      if (!['script', 'user', 'sysctl', 'local'].includes(step.action.kind) || step.id === fetchStep) return undefined;
-      if (fresh.has(step.host) || (step.host === OPERATOR && fresh.size > 0)) return undefined;
-      return reasoned(step.summary, why(step));
-    },
-  };
-  const said = Object.entries(kinds).flatMap(([kind, wordsOf]) =>
-    steps.flatMap((step) => {
-      const text = wordsOf(step);
-      return text === undefined || text === '' ? [] : [{ kind, host: step.host, text }];
-    }),
-  );
-  // Files go without saying beside what they are for, but a host that gets nothing else would not be named at all.
-  const named = new Set(said.map(({ host }) => host));
-  const unsaid = steps.filter(({ host, action }) => !named.has(host) && FILES.includes(action.kind));
-  const files = [...groupBy(unsaid, ({ host }) => host)].map(([host, own]) => {
-    const words = own.map((step) => reasoned(step.summary, why(step)));
-    return { kind: 'files', host, text: andMore(words, 2) };
-  });
-  return [...groupBy([...said, ...files], ({ kind }) => kind)].map(([kind, words]) => {
-    const byHost = [...groupBy(words, ({ host }) => host)].map(([host, own]) => ({
-      host: host === OPERATOR ? 'here' : host,
-      text: own.map(({ text }) => text).join(kind === 'do' ? '; ' : ', '),
-    }));
-    const lines = [...groupBy(byHost, ({ text }) => text)].map(([text, same]) => `${several(same.map(({ host }) => host))}: ${text}`);
-    return { kind, lines };
-  });
-}
-
-/** A step with what is worth knowing of its reason. */
-export const reasoned = (summary: string, reason: string): string => (plain.includes(reason) ? summary : `${summary} (${reason})`);
-
-/** Why steps are planned, as somebody sees it who does not know how a host is compared: `1.36.3 -> 1.36.1`. */
-export function reasonsAmong(steps: readonly Step[]): (step: Step) => string {
-  const component = ({ id }: Step): string => id.split('/').slice(0, 2).join('/');
-  const beside = groupBy(steps, component);
-  return (step) => {
-    const own = versionChange(step);
-    if (own !== undefined) return own;
-    if (step.action.kind !== 'unit' || step.reason !== 'runs with other settings') return step.reason;
-    const inputs = beside.get(component(step))!;
-    const version = inputs.map(versionChange).find((change) => change !== undefined);
-    if (version !== undefined) return version;
-    const certificates = inputs.filter(({ action }) => action.kind === 'file' && 'ref' in action.content);
-    const others = inputs.filter(({ action, id }) => action.kind === 'file' && !certificates.some((one) => one.id === id));
-    return certificates.length > 0 && others.length < 2 ? 'new certificate' : 'new settings';
-  };
-}
-
-/** Of a link to a binary that goes to another version of it. */
-function versionChange({ action, reason }: Step): string | undefined {
-  if (action.kind !== 'link') return undefined;
-  const [before, after] = [reason, action.target].map((text) => /\.\.\/([\w.-]+)\/(\d[\w.+-]*)\//.exec(text));
-  return before && after && before[1] === after[1] && before[2] !== after[2] ? `${before[2]} -> ${after[2]}` : undefined;
-}
-
-/** The lines NETWORK PROTOCOL PORT of a host, by network. */
-function openedText(text: string): string {
-  const lines = text.split('\n').flatMap((line) => {
-    const [network, protocol, port] = line.split(' ');
-    return port === undefined ? [] : [{ network: network!.replace(/\/32$/, ''), protocol: protocol!, port }];
-  });
-  const byNetwork = [...groupBy(lines, ({ network }) => network)].map(([network, own]) => ({
-    network,
-    ports: [...groupBy(own, ({ protocol }) => protocol)]
-      .map(([protocol, some]) => `${protocol} ${[...new Set(some.map(({ port }) => port))].join(', ')}`)
-      .join(', '),
-  }));
-  const openings = [...groupBy(byNetwork, ({ ports }) => ports)].map(([ports, same]) => {
-    const networks = same.map(({ network }) => network);
-    return `${ports} to ${several(networks, 'networks')}`;
-  });
-  return openings.length === 0 ? '' : `opens ${openings.join('; ')}`;
+  // What a script restarts is known only from its description.
+  const byScript = changes.some(({ kind, step }) => kind === 'run' && /\brestart\b/.test(step.summary));
+  return [...new Set(units.map(componentOf)), ...(byScript ? ['the services listed above'] : [])];
 }

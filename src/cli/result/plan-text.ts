@@ -3,72 +3,96 @@ import { count, several } from '../../base/words.ts';
 import type { Diffs } from '../../engine/current.ts';
 import { expectationOf } from '../../engine/expectation.ts';
 import { hostsOf, type Plan } from '../../engine/plan.ts';
-import type { Step } from '../../engine/step.ts';
-import { turnsOf } from '../../engine/turns.ts';
+import { OPERATOR, type Step } from '../../engine/step.ts';
+import { turnsOf, type Turns } from '../../engine/turns.ts';
 import { roughly, type Paint } from '../style.ts';
-import { reasoned, reasonsAmong, summaryOf } from './plan-summary.ts';
+import { fitted } from '../writer.ts';
+import { changesOf, KINDS } from './plan-changes.ts';
+import { reasoned, reasonsAmong } from './plan-reasons.ts';
+import { hostGroups, totalsText, type HostGroup } from './plan-summary.ts';
 
 export interface PlanTextOptions {
   paint: Paint;
-  /** Every step with its reason, before the summary. */
+  /** Also lists every step with its reason, before the changes. */
   details: boolean;
   /** What changes in files: see readDiffs. */
   diffs?: Diffs;
-  /** The command that does it, where nobody is asked. */
+  /** The command that applies the plan, if no prompt follows. */
   next?: string;
 }
 
-/** The column of what kind of thing is done. */
-const KIND = 8;
+/** Lines are wrapped at this width even without a terminal. Diffs and the next command are not, so that they can be copied. */
+export const PLAN_WIDTH = 160;
+/** A rolling update with more batches names only the first two. */
+const MAX_BATCHES = 5;
 
-/** The plan for a person: what it comes to, what of files and objects changes, in which turns; with `details` every step too. Last the next command. */
+const SIGNS = { add: ['green', '+'], change: ['yellow', '~'], delete: ['red', '-'] } as const;
+
+const wrapped = (line: string): string => fitted(line, PLAN_WIDTH);
+
+/** The plan as text. Deletions and totals come last, so that they are on the screen when the user is asked to confirm. */
 export function planText(plan: Plan, { paint, details, diffs = {}, next }: PlanTextOptions): string {
   if (plan.steps.length === 0) return 'Nothing to change.';
+  const changes = changesOf(plan.steps);
+  const sections = [
+    details ? stepLines(plan, { paint, diffs }) : [],
+    ...hostGroups(plan, changes).map((group) => groupLines(group, paint)),
+    ...(details ? [] : diffSections(plan, { paint, diffs })),
+    outageLines(plan, paint),
+    rolloutLines(plan, paint),
+    deletionLines(plan, paint),
+    [
+      wrapped(paint('bold', `Plan: ${totalsText(plan, changes)}.`)),
+      paint('dim', `${effortText(plan)}.${details ? '' : ' -v lists every step.'}`),
+      ...(next === undefined ? [] : [`${paint('cyan', 'next:')} ${next}`]),
+    ],
+  ];
+  return sections
+    .filter((lines) => lines.length > 0)
+    .map((lines) => lines.join('\n'))
+    .join('\n\n');
+}
+
+/** `84 steps on 3 hosts, about 10 s`. */
+function effortText(plan: Plan): string {
   const hosts = hostsOf(plan).length;
-  const steps = count(plan.steps.length, 'step');
-  const takes = roughly(1000 * expectationOf(plan).all);
-  return [
-    ...(details ? [stepLines(plan, { paint, diffs }), ''] : []),
-    paint('bold', `${steps}${hosts === 0 ? '' : ` on ${count(hosts, 'host')}`}, ${takes}:`),
-    ...summaryOf(plan.steps).flatMap(({ kind, lines }) =>
-      lines.map((line, i) => `  ${i === 0 ? paint('cyan', kind) : ''}${' '.repeat(i === 0 ? KIND - kind.length : KIND)}  ${line}`),
-    ),
-    ...(details ? [] : changeLines(plan, { paint, diffs })),
-    ...turnLines(plan, paint),
-    ...deletionLines(plan, paint),
-    '',
-    ...(details ? [] : [paint('dim', '-v lists every step.')]),
-    ...(next === undefined ? [] : [`${paint('cyan', 'next:')} ${next}`]),
-  ].join('\n');
+  return `${count(plan.steps.length, 'step')}${hosts === 0 ? '' : ` on ${count(hosts, 'host')}`}, ${roughly(1000 * expectationOf(plan).all)}`;
+}
+
+function groupLines({ hosts, changes }: HostGroup, paint: Paint): string[] {
+  const lines = changes.map(({ kind, text }) => {
+    const [colour, sign] = SIGNS[KINDS[kind]];
+    return `  ${paint(colour, sign)} ${text}`;
+  });
+  return [`On ${paint('cyan', several(hosts.map((host) => (host === OPERATOR ? 'this machine' : host))))}:`, ...lines].map(wrapped);
 }
 
 type Showing = Required<Pick<PlanTextOptions, 'paint' | 'diffs'>>;
 
 /** Every step with its reason, by phase; hosts with the same work together. */
-function stepLines({ steps }: Plan, { paint, diffs }: Showing): string {
+function stepLines({ steps }: Plan, { paint, diffs }: Showing): string[] {
   const why = reasonsAmong(steps);
   const words = (step: Step): string =>
     reasoned(step.action.kind === 'unit' && step.reason !== 'new' ? step.summary.replace(/^start/, 'restart') : step.summary, why(step));
-  return [...groupBy(steps, ({ phase }) => phase)]
-    .flatMap(([phase, own]) => [
-      paint('bold', phase),
-      ...together(own, (step) => [words(step), ...diffLines(diffs[step.id], paint)]).flatMap(({ hosts, lines }) => [
-        `  ${paint('cyan', hosts.join(', '))}`,
-        ...lines.map((line) => `    ${line}`),
-      ]),
-    ])
-    .join('\n');
+  const linesOf = (step: Step): string[] => [
+    wrapped(`    ${words(step)}`),
+    ...diffLines(diffs[step.id], paint).map((line) => `    ${line}`),
+  ];
+  return [...groupBy(steps, ({ phase }) => phase)].flatMap(([phase, own]) => [
+    paint('bold', phase),
+    ...together(own, linesOf).flatMap(({ hosts, lines }) => [wrapped(`  ${paint('cyan', hosts.join(', '))}`), ...lines]),
+  ]);
 }
 
-/** What is there and becomes something else, as far as its text may be seen. */
-function changeLines({ steps }: Plan, { paint, diffs }: Showing): string[] {
+/** The diffs of files and objects, in one section for each group of hosts. */
+function diffSections({ steps }: Plan, { paint, diffs }: Showing): string[][] {
   const changed = steps.filter(({ id }) => diffs[id] !== undefined && diffs[id] !== '');
-  return together(changed, ({ id, action }) => [...('path' in action ? [action.path] : []), ...diffLines(diffs[id], paint)]).flatMap(
-    ({ hosts, lines }) => ['', paint('cyan', several(hosts)), ...lines.map((line) => `  ${line}`)],
+  return together(changed, ({ id, action }) => [...('path' in action ? [action.path] : []), ...diffLines(diffs[id], paint)]).map(
+    ({ hosts, lines }) => [wrapped(`Diff on ${paint('cyan', several(hosts))}:`), ...lines.map((line) => `  ${line}`)],
   );
 }
 
-/** Hosts of which the same lines are told. */
+/** Groups the hosts whose lines differ only in their own name. */
 function together(steps: readonly Step[], linesOf: (step: Step) => readonly string[]): { hosts: string[]; lines: string[] }[] {
   const byHost = [...groupBy(steps, ({ host }) => host)].map(([host, own]) => ({ host, lines: own.flatMap(linesOf) }));
   return [...groupBy(byHost, ({ host, lines }) => lines.join('\n').replaceAll(host, '*'))].map(([text, same]) => ({
@@ -77,29 +101,32 @@ function together(steps: readonly Step[], linesOf: (step: Step) => readonly stri
   }));
 }
 
-/** In which order what serves is changed, and what is noticed of it. */
-function turnLines(plan: Plan, paint: Paint): string[] {
-  const atOnce = groupBy(
-    plan.steps.filter(({ change, effect }) => change === undefined && effect !== undefined),
-    ({ effect }) => effect!,
+/** Disruptive changes that cannot be made as a rolling update. */
+function outageLines({ steps }: Plan, paint: Paint): string[] {
+  const disruptive = steps.filter(({ change, effect }) => change === undefined && effect !== undefined);
+  return [...groupBy(disruptive, ({ effect }) => effect!)].map(([effect, same]) =>
+    wrapped(`Simultaneously on ${paint('cyan', several(same.map(({ host }) => host)))}: ${effect}.`),
   );
-  const outages = [...atOnce].map(
-    ([effect, steps]) => `Simultaneously on ${paint('cyan', several(steps.map(({ host }) => host)))}: ${effect}.`,
-  );
-  const turns = turnsOf(plan);
-  if (turns.length === 0) return outages.length === 0 ? [] : ['', ...outages];
-  return [
-    ...(outages.length === 0 ? [] : ['', ...outages]),
-    '',
-    'Rolling update (each batch must be healthy before the next one starts):',
-    ...turns.map(({ kind, hosts, effects }) => {
-      const order = hosts.map((together) => paint('cyan', several(together))).join(', then ');
-      return `  ${[`${kind}: ${order}`, ...effects].join('; ')}`;
-    }),
-  ];
 }
 
-/** Never shortened, and last, so that it is on the screen when the user is asked to confirm. */
+/** The order in which running components change, and the effect on users of the cluster. */
+function rolloutLines(plan: Plan, paint: Paint): string[] {
+  const lines = turnsOf(plan).map(({ kind, hosts, effects }) =>
+    wrapped(`  ${[`${kind}: ${batchesText(hosts, paint)}`, ...effects].join('; ')}`),
+  );
+  return lines.length === 0 ? [] : ['Rolling update (each batch must be healthy before the next one starts):', ...lines];
+}
+
+function batchesText(batches: Turns['hosts'], paint: Paint): string {
+  const named = batches.length > MAX_BATCHES ? batches.slice(0, 2) : batches;
+  const rest = batches.slice(named.length);
+  return [
+    ...named.map((hosts) => paint('cyan', several(hosts))),
+    ...(rest.length === 0 ? [] : [`${rest.flat().length} more hosts in ${rest.length} batches`]),
+  ].join(', then ');
+}
+
+/** Every object and all data that is permanently deleted. This list is never shortened. */
 function deletionLines({ steps }: Plan, paint: Paint): string[] {
   const deletions = groupBy(
     steps.flatMap(({ deletes = [] }) => deletes),
@@ -107,9 +134,9 @@ function deletionLines({ steps }: Plan, paint: Paint): string[] {
   );
   const lines = [...deletions].map(([what, same]) => {
     const hosts = same.flatMap(({ host }) => host ?? []);
-    return `  ${paint('red', '-')} ${hosts.length === 0 ? what : `${several(hosts)}: ${what}`}`;
+    return wrapped(`  ${paint('red', '-')} ${hosts.length === 0 ? what : `${several(hosts)}: ${what}`}`);
   });
-  return lines.length === 0 ? [] : ['', paint('bold', 'This plan deletes:'), ...lines];
+  return lines.length === 0 ? [] : [paint('bold', 'This plan deletes:'), ...lines];
 }
 
 function diffLines(diff: string | undefined, paint: Paint): string[] {

@@ -241,7 +241,7 @@ describe('addons of the cluster file', () => {
     await rm(path('manifests/b-lamps.yml'));
     await writeFile(path('manifests/a-shop.yaml'), SHOP.split('---\n')[2]!.replace(', namespace: stray', ''));
     const { stdout } = await lab.ok('plan', '--delete-data');
-    expect(stdout.match(/(?<=^ {2}- )[^,\n]+/gm)).toEqual([
+    expect(stdout.split('This plan deletes:')[1]!.match(/(?<=^ {2}- )[^,\n]+/gm)).toEqual([
       'Job once',
       'Lamp shop/desk',
       'Secret shop/keys',

@@ -2,11 +2,13 @@ import { PassThrough } from 'node:stream';
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { upgrade } from '../../../playbooks/upgrade.ts';
-import { planText } from '../../../src/cli/result/plan-text.ts';
+import { PLAN_WIDTH, planText } from '../../../src/cli/result/plan-text.ts';
 import { guarded } from '../../../src/cli/writer.ts';
 import { makePlan, type Plan } from '../../../src/engine/plan.ts';
 import { expectationOf } from '../../../src/engine/expectation.ts';
 import type { HostState } from '../../../src/engine/state.ts';
+import type { Step } from '../../../src/engine/step.ts';
+import { stepOf } from '../../helpers/spelt.ts';
 import { contextOf } from '../phases/context.ts';
 import { samplePlan } from '../../helpers/sample-plan.ts';
 import { going } from '../phases/going.ts';
@@ -23,8 +25,8 @@ function at(columns: number, words: string): string {
   return `\n${said}\n`;
 }
 
-describe('a plan begins with what it comes to', () => {
-  test.each([60, 80, 200])('on bare hosts, at %d columns', (columns) => {
+describe('a plan lists one change a line, by host group', () => {
+  test.each([40, 80])('on bare hosts, at %d columns', (columns) => {
     const said = at(columns, text(samplePlan()));
     expect(Math.max(...said.split('\n').map((line) => line.length))).toBeLessThanOrEqual(columns);
     expect(said).toMatchSnapshot();
@@ -35,9 +37,8 @@ describe('a plan begins with what it comes to', () => {
     const { context } = installed(contextOf('  components: { kubelet: { args: { v: 3 } } }'));
     const plan = makePlan(apply, { ...context, states }, states);
     const said = text(plan);
-    expect(said).toContain(
-      '\n  restart   cp-1, w-1 and w-2: kubelet\u00a0(new\u00a0settings)\n\nRolling update (each batch must be healthy',
-    );
+    expect(said).toContain('On cp-1, w-1 and w-2:\n  ~ restart kubelet (new settings)\n\nRolling update (each batch must be healthy');
+    expect(said).toContain('\nPlan: 0 to add, 3 to change, 0 to delete; restarts kubelet.\n');
     expect(said).toMatch(/\nnext: slipway apply$/);
     expect(text(plan, true)).toContain('restart kubelet.service (new settings)');
   });
@@ -75,6 +76,53 @@ test.each([false, true])('a plan lists its deletions in a section of their own (
     '\n\nThis plan deletes:\n  - Namespace shop, with everything in it\n  - cp-1 and cp-2: etcd data\n\n',
   );
   expect(text(plan, details)).not.toContain('This plan deletes');
+});
+
+const script = (host: string, summary: string, rest: Partial<Pick<Step, 'deletes' | 'change' | 'concerns'>> = {}): Step =>
+  stepOf({
+    id: `${host}/p/${summary}`,
+    host,
+    phase: 'p',
+    summary,
+    reason: 'to be done',
+    lane: 'main',
+    action: { kind: 'script', script: ':' },
+    ...rest,
+  });
+const planOf = (steps: Step[]): Plan => ({ digest: '', phases: [], steps });
+
+test('the totals count a removal once, or by the objects that it deletes, and mention restarts by scripts', () => {
+  const steps = [
+    script('cp-1', 'remove metrics-server'),
+    script('cp-1', 'delete 2 objects', { deletes: [{ what: 'Job a' }, { what: 'Job b' }] }),
+    script('cp-1', 'restart cluster services'),
+  ];
+  const said = text(planOf(steps));
+  expect(said).toContain('On cp-1:\n  ~ restart cluster services\n  - remove metrics-server\n  - delete 2 objects\n');
+  expect(said).toContain('Plan: 0 to add, 1 to change, 3 to delete; restarts the services listed above.');
+});
+
+describe('a plan for 300 hosts', () => {
+  const hosts = Array.from({ length: 300 }, (_, i) => `w-${i + 1}`);
+  const updates = hosts.map((host) => script(host, 'reload the API endpoint', { change: `${host}/node` }));
+  const plan = planOf([
+    ...hosts.map((host) => script('cp-1', `cordon and drain ${host}`, { concerns: host })),
+    script('cp-1', `allow ${hosts.join(', ')} to rejoin after removal`),
+    ...updates.map((step, i) => ({ ...step, needs: i === 0 ? [] : [updates[i - 1]!.id] })),
+  ]);
+
+  test('has one line for a change that is repeated for each host, and counts the batches', () => {
+    const said = text(plan);
+    expect(said).toContain('On 300 hosts (w-1, w-2, w-3, w-4, w-5, ...):\n  ~ reload the API endpoint\n');
+    expect(said).toContain('On cp-1:\n  ~ cordon and drain 300 hosts (w-1, w-2, w-3, w-4, w-5, ...)\n');
+    expect(said).toContain('  node: w-1, then w-2, then 298 more hosts in 298 batches\n');
+    expect(said).toContain('601 to change');
+  });
+
+  test.each([false, true])('has no overlong line (details: %s)', (details) => {
+    const lines = text(plan, details).split('\n');
+    expect(lines.filter((line) => line.length > PLAN_WIDTH)).toEqual([]);
+  });
 });
 
 describe('how long a plan takes', () => {
