@@ -2,7 +2,7 @@ import type { Writable } from 'node:stream';
 import { checkMarks, seconds } from '../style.ts';
 import { runningSteps, stoppingText, type Renderer } from './renderer.ts';
 
-/** One line for everything that matters, prefixed with the host: for logs, CI and terminals that cannot redraw. */
+/** One line for each step, prefixed with its host: for `--verbose` and `slipway logs`. */
 export function plainRenderer(out: Writable, options: { verbose: boolean }): Renderer {
   const line = (host: string, text: string): void => void out.write(`${host} | ${text}\n`);
   const running = runningSteps();

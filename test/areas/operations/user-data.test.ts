@@ -97,7 +97,7 @@ describe('user data', () => {
     await lab.kubectl(sh`patch validatingwebhookconfiguration hook --field-manager=injector -p ${patch}`);
     await writeFile(path('manifests/hook.yaml'), webhook('placeholder', 7));
     await rm(path('manifests/shop/all.yaml'));
-    const { stderr } = await lab.ok('apply', '--yes');
+    const { stderr } = await lab.ok('apply', '--yes', '-v');
     const kept = 'to protect user data: StatefulSet queue, PersistentVolumeClaim shop/orders, Namespace shop';
     expect(stderr).toContain(kept);
     expect(stderr).toContain('This plan deletes:\n  - ConfigMap shop/note\n\n');

@@ -194,11 +194,13 @@ describe('a run in a terminal', () => {
   });
 });
 
-test('a run without a terminal is lines, each with its host', async () => {
+test('a run without a terminal prints a line for each phase, and failures with their host', async () => {
   await open(80, { piped: true });
   display.tell(...halfway, { code: 'step.failed', step: nameOf(on('w-1')), message: 'the connection to w-1 was lost', evidence: '' });
   display.end();
   const text = await picture(/exit code 0/);
+  expect(text).toContain('\nIssue certificates: done (3 steps, ');
+  expect(text).not.toContain('issue certificates for');
   expect(text).toContain('\nw-1 | FAILED: the connection to w-1 was lost\n');
   expect(text).not.toMatch(/[✔›·]/);
 });

@@ -41,7 +41,7 @@ describe('while the cluster file has another network, and a host that has not jo
   });
 
   test('the certificates of the load balancers on the nodes are renewed with the others', async () => {
-    expect((await lab.ok('certs', 'renew', '--yes')).stderr).toMatch(/issue .* for cp-2 .*api-endpoint/);
+    expect((await lab.ok('certs', 'renew', '--yes', '-v')).stderr).toMatch(/issue .* for cp-2 .*api-endpoint/);
   });
 
   test('a worker joins as the others are', async () => {
