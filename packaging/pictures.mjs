@@ -91,7 +91,7 @@ async function film() {
 async function report() {
   await slipway('verify', '--deep', '--report', 'report.html');
   const page = readFileSync(join(directory, 'report.html'), 'utf8');
-  const about = 'The report of slipway verify: everything works, and what was looked at';
+  const about = 'The HTML report of slipway verify, with all checks passed';
   for (const theme of ['light', 'dark']) write(`report-${theme}.svg`, pagePicture(page, { width: 1000, height: 900, theme, about }));
 }
 

@@ -10,14 +10,14 @@ import { rotate, type Rotated } from '../../verbs/rotate.ts';
 import { requests as openRequests, takeSigned, useAuthority } from '../../verbs/signing.ts';
 import { lastWords } from '../io.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
+import { certificatesText } from '../result/certificates-text.ts';
 import { ending } from '../result/ending.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { formatted } from '../result/formatted.ts';
 import { nextCommand } from '../result/next-command.ts';
 import { printPlan } from '../result/plan-output.ts';
 import { withSession } from '../run/session.ts';
-import { table } from '../style.ts';
-import { columnsOf, continued } from '../writer.ts';
+import { columnsOf } from '../writer.ts';
 import type { Handler } from './command.ts';
 import { globalOptions, wholeNumber } from './options.ts';
 
@@ -28,25 +28,7 @@ export const status: Handler = async ({ options: given }, io) => {
   return withSession('certs status', { options, io }, async (session) => {
     const data = await certificates(session);
     await session.settleDisplay();
-    const left = (days: number | undefined): string =>
-      days === undefined ? 'missing or not a certificate' : days < 0 ? 'expired' : count(days, 'day');
-    const text = (): string =>
-      [
-        table(
-          [
-            ['HOST', 'CERTIFICATE', 'ENDS', 'LEFT'],
-            ...data.certificates.map(({ host, name, ca, signsElsewhere, ends = '-', days }) => [
-              host,
-              `${name}${ca === undefined ? '' : ` (${ca}${signsElsewhere ? ', signs elsewhere' : ''})`}`,
-              ends.slice(0, 10),
-              left(days),
-            ]),
-          ],
-          columnsOf(io.stdout),
-        ),
-        ...data.unread.map(({ host, message }) => `${host} could not be read: ${continued(message)}`),
-      ].join('\n');
-    io.stdout.write(formatted(options.output, { data, text }));
+    io.stdout.write(formatted(options.output, { data, text: () => certificatesText(data, columnsOf(io.stdout)) }));
     if (data.certificates.some((one) => needsRenewal(one, soon))) return exitCodes.pending;
     return data.unread.length > 0 ? exitCodes.unreachable : exitCodes.ok;
   });

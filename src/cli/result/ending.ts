@@ -39,16 +39,12 @@ export async function ending(
   }
   if (finish.kind === 'declined') return exitCodes.aborted;
   lastWords(io, `${words(seconds(ms))}\n`);
-  if (pending)
-    lastWords(
-      io,
-      `The cluster file requires ${count(pending, 'more step')}, which ${pending === 1 ? 'is' : 'are'} left to slipway apply.\n`,
-    );
+  if (pending) lastWords(io, `The cluster file requires ${count(pending, 'more step')}: run slipway apply.\n`);
   return exitCodes.ok;
 }
 
 /** The last words of a run that has left something out, and so cannot speak for the whole cluster. Undefined: it has not. */
 export function inPart({ kind, without }: Carried, took: string): string | undefined {
   if (without.length === 0) return undefined;
-  return `${kind === 'unchanged' ? `Nothing to change in the rest (${took})` : `Done in ${took}`}. Left out: ${list(without)}.`;
+  return `${kind === 'unchanged' ? `Nothing else to change (${took})` : `Done in ${took}`}. Skipped: ${list(without)}.`;
 }

@@ -31,7 +31,7 @@ export function networkText(report: NetworkReport, paint: Paint): string {
   const good = report.pairs.length - troubled.length;
   return [
     ...(wide && troubled.length === 0 ? [] : [colored(matrix, paint), '']),
-    ...(ports === '' ? [] : [paint('dim', `tried: ${ports}`), '']),
+    ...(ports === '' ? [] : [paint('dim', `ports tested: ${ports}`), '']),
     ...(findings.length > 0 ? [findings.join('\n'), ''] : []),
     `${report.cluster}: ${good} of ${report.pairs.length} paths between ${report.hosts.length} hosts are open (${seconds(report.seconds * 1000)})`,
   ].join('\n');

@@ -1,4 +1,5 @@
 import { groupBy } from '../../base/group.ts';
+import { several } from '../../base/words.ts';
 import type { EngineEvent } from '../../engine/events.ts';
 import { failureText, isOfWholeRun, type Entry } from '../run/log-file.ts';
 import { seconds } from '../style.ts';
@@ -15,6 +16,8 @@ type Done = Span & { id: string; host: string; phase: string };
 
 /** Events that the page tells of, beside steps that were done. */
 const TOLD = ['run.started', 'run.finished', 'plan.made', 'step.failed', 'step.undone', 'check.done'] as const;
+
+const RESULTS = { pass: 'passed', warn: 'warning', fail: 'failed', untried: 'skipped' } as const;
 
 /** What the page needs of a log, without secrets. Of the many steps that were done it keeps names and times alone. */
 async function read(log: AsyncIterable<Entry>): Promise<{ entries: Entry[]; steps: Done[] }> {
@@ -55,31 +58,41 @@ export async function runPage(log: AsyncIterable<Entry>): Promise<string> {
   // Of the plan a log has its phases and what is due, and not the steps themselves.
   const [planned] = of('plan.made') as readonly { phases?: readonly { id: string; title: string }[] }[];
   const titles = new Map(planned?.phases?.map(({ id, title }) => [id, title]));
-  const phases = [...groupBy(steps, ({ phase }) => phase)].map(([id, done]) => ({ id, name: titles.get(id) ?? id, ...spanOf(done) }));
+  const phasesOf = (some: readonly Done[]): (Span & { name: string })[] =>
+    [...groupBy(some, ({ phase }) => phase)].map(([id, done]) => ({ name: titles.get(id) ?? id, ...spanOf(done) }));
+  const checks = of('check.done');
   const share = (ms: number): string => ((ms / Math.max(1, whole.to - whole.from)) * 100).toFixed(1);
   return htmlPage('run', {
     cluster: started?.cluster ?? opened?.cluster,
     verb: started?.verb ?? opened?.verb,
-    verdict: ok ? 'Done' : finished === undefined && failures.length === 0 ? 'Not finished' : 'Failed',
+    verdict: ok ? 'Succeeded' : finished === undefined && failures.length === 0 ? 'Not finished' : 'Failed',
     ok,
     when: entries[0] === undefined ? undefined : moment(entries[0].time),
     took: finished === undefined ? undefined : seconds(finished.ms),
-    hosts: started?.hosts.join(', '),
+    hosts: several(started?.hosts ?? []),
     steps: steps.length - undone,
     undone,
     failures,
     failed,
-    phases: phases.map(({ name, from, to }) => ({
+    phases: phasesOf(steps).map(({ name, from, to }) => ({
       name,
       took: seconds(to - from),
       before: share(from - whole.from),
       share: share(to - from),
     })),
     byHost: [...groupBy(steps, ({ host }) => host)].map(([host, done]) => {
-      const own = groupBy(done, ({ phase }) => phase);
-      return { host, cells: phases.map(({ id }) => own.get(id)).map((some) => (some === undefined ? '' : tookOf(some))) };
+      const [longest] = phasesOf(done).sort((a, b) => lengthOf(b) - lengthOf(a));
+      return {
+        host,
+        steps: done.length,
+        took: seconds(lengthOf(spanOf(done))),
+        longest: `${longest!.name} (${seconds(lengthOf(longest!))})`,
+      };
     }),
-    checks: of('check.done').map(({ title, message, result }) => ({ title, message, result })),
+    checks: checks
+      .toSorted((a, b) => Number(a.result === 'pass') - Number(b.result === 'pass'))
+      .map(({ title, message, result }) => ({ title, message, result, label: RESULTS[result] })),
+    passed: checks.filter(({ result }) => result === 'pass').length,
   });
 }
 
@@ -88,7 +101,4 @@ const spanOf = (spans: readonly Span[]): Span => ({
   to: spans.reduce((last, { to }) => Math.max(last, to), -Infinity),
 });
 
-function tookOf(spans: readonly Span[]): string {
-  const { from, to } = spanOf(spans);
-  return seconds(to - from);
-}
+const lengthOf = ({ from, to }: Span): number => to - from;

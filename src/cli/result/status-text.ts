@@ -98,7 +98,7 @@ function backupText({ time: now, snapshots: [snapshot], backups, offHostBackups 
   const last = backups?.last;
   return [
     ...(snapshot ? [`Last local etcd snapshot: ${ago(snapshot.time)}, ${snapshot.name}`] : []),
-    ...(backups ? [last ? `Last scheduled backup: ${ago(last.time)}, ${placeOf(last)}` : 'No scheduled backup was made yet.'] : []),
+    ...(backups ? [last ? `Last scheduled backup: ${ago(last.time)}, ${placeOf(last)}` : 'No scheduled backup has run yet.'] : []),
     ...(offHostBackups === false ? ['No off-host backup destination: add a bucket or a network mount to spec.backup.to.'] : []),
   ];
 }
@@ -112,8 +112,8 @@ function driftText({ drift, pending, notCompared }: Comparison, columns: number)
   return [
     drift.length === 0
       ? noDriftText({ pending, notCompared })
-      : table([['HOST', 'TO REPAIR', 'BECAUSE'], ...drift.map(({ host, found, repair }) => [host, repair, found])], columns),
-    ...(drift.length > 0 ? ['', 'slipway repair does this, and nothing else.'] : []),
+      : table([['HOST', 'TO REPAIR', 'REASON'], ...drift.map(({ host, found, repair }) => [host, repair, found])], columns),
+    ...(drift.length > 0 ? ['', 'Run slipway repair to make only these changes.'] : []),
     ...(notCompared.length > 0 ? [`Could not check ${notCompared.join(', ')} for drift.`] : []),
     ...(pending !== undefined && pending > 0 ? [`${count(pending, 'step')} pending from the cluster file: see slipway plan.`] : []),
   ].join('\n');

@@ -1,24 +1,27 @@
 import { groupBy } from '../../base/group.ts';
-import { size } from '../../base/words.ts';
+import { several, size } from '../../base/words.ts';
 import type { VerifyReport } from '../../verbs/verify.ts';
 import { seconds } from '../style.ts';
+import { certificateLabel } from './certificates-text.ts';
 import { htmlPage, moment } from './html.ts';
 import { summaryText } from './verify-report.ts';
 
-const HEADINGS = { fail: 'Failed', untried: 'Not tried', warn: 'Warnings' } as const;
+const HEADINGS = { fail: 'Failed', untried: 'Skipped', warn: 'Warnings' } as const;
 
-/** Nodes beyond which a table of all pairs can be read by nobody. */
+/** With more nodes, the table of all pairs is omitted. */
 const MOST = 16;
+/** With more nodes, its columns are numbered, because their names would not fit the page. */
+const MOST_NAMED = 4;
 
 export function verifyPage(report: VerifyReport): string {
   const of = (ok: string): VerifyReport['checks'] => report.checks.filter((check) => check.ok === ok);
   const { machines } = report;
   return htmlPage('verify', {
     ...report,
-    verdict: report.ok ? 'Everything works' : 'Not everything works',
+    verdict: report.ok ? 'Verification passed' : 'Verification failed',
     summary: summaryText(report),
     seconds: seconds(report.seconds * 1000),
-    hosts: report.hosts.join(', '),
+    hosts: several(report.hosts),
     when: moment(report.time),
     troubles: Object.entries(HEADINGS).flatMap(([ok, heading]) => (of(ok).length === 0 ? [] : [{ heading, checks: of(ok) }])),
     passed: of('pass'),
@@ -34,16 +37,20 @@ export function verifyPage(report: VerifyReport): string {
 
 const dataOf = (report: VerifyReport, id: string): unknown => report.checks.find((check) => check.id === id)?.data;
 
-function podsOf(report: VerifyReport): { name: string; cells: { ok: string; word: string }[] }[] {
+function podsOf(report: VerifyReport): { name: string; number: number | undefined; cells: { ok: string; word: string }[] }[] {
   const { pairs = [] } = (dataOf(report, 'pod-network') ?? {}) as { pairs?: readonly { from: string; to: string; ok: boolean }[] };
   const nodes = [...new Set(pairs.flatMap(({ from, to }) => [from, to]))];
   if (nodes.length > MOST) return [];
   const cell = (from: string, to: string): { ok: string; word: string } => {
     const pair = pairs.find((one) => one.from === from && one.to === to);
-    if (pair === undefined) return { ok: 'seen', word: 'not tried' };
+    if (pair === undefined) return { ok: 'seen', word: '–' };
     return pair.ok ? { ok: 'pass', word: 'yes' } : { ok: 'fail', word: 'no' };
   };
-  return nodes.map((name) => ({ name, cells: nodes.map((to) => cell(name, to)) }));
+  return nodes.map((name, i) => ({
+    name,
+    number: nodes.length > MOST_NAMED ? i + 1 : undefined,
+    cells: nodes.map((to) => cell(name, to)),
+  }));
 }
 
 /** The first to end first. */
@@ -51,7 +58,11 @@ function certificatesOf(report: VerifyReport): { name: string; ends: string; hos
   const { certificates = [] } = (dataOf(report, 'certificates') ?? {}) as {
     certificates?: readonly { host?: string; name: string; ends: string }[];
   };
-  const days = certificates.map(({ host = 'state directory', name, ends }) => ({ name, ends: ends.slice(0, 10), host }));
+  const days = certificates.map(({ host = 'state directory', name, ends }) => ({
+    name: certificateLabel({ name }),
+    ends: ends.slice(0, 10),
+    host,
+  }));
   return merged(days, report.machines.length).sort((a, b) => a.ends.localeCompare(b.ends) || a.name.localeCompare(b.name));
 }
 
@@ -61,6 +72,6 @@ function merged<T extends { host: string }>(entries: readonly T[], all: number):
   return [...groups.values()].map((group) => {
     const { host: _, ...rest } = group[0]!;
     const hosts = group.map(({ host }) => host);
-    return { ...rest, hosts: hosts.length === all && all > 1 ? 'every host' : hosts.join(', ') };
+    return { ...rest, hosts: hosts.length === all && all > 1 ? 'all hosts' : hosts.join(', ') };
   });
 }

@@ -23,7 +23,7 @@ export function summaryText({ summary: { pass, warn, fail, untried } }: VerifyRe
     `${pass} passed`,
     ...(warn > 0 ? [`${warn} with warnings`] : []),
     ...(fail > 0 ? [paint('red', `${fail} failed`)] : []),
-    ...(untried > 0 ? [`${untried} not tried`] : []),
+    ...(untried > 0 ? [`${untried} skipped`] : []),
   ].join(', ');
 }
 

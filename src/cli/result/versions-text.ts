@@ -34,7 +34,7 @@ export function versionsText(
   const support =
     supportEnds === undefined
       ? []
-      : [`Kubernetes ${minor} ${supportEnds < time ? 'has had no fixes since' : 'gets fixes until'} ${supportEnds}.`];
+      : [`Kubernetes ${minor} ${supportEnds < time ? 'reached its end of life on' : 'is supported until'} ${supportEnds}.`];
   return [...unusual(hosts, newest, overrides), ...support, ...(next === undefined ? [] : [`  next: slipway upgrade --to ${next}`])];
 }
 

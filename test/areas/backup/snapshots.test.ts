@@ -65,7 +65,7 @@ systemctl show -P TimersMonotonic slipway-snapshot.timer`,
     await lab.on('cp-1', 'systemctl stop etcd; rm -rf /var/lib/etcd/*');
 
     const { stderr } = await lab.ok('restore', '--snapshot', '--confirm', lab.name);
-    expect(stderr).toMatch(/\(selected\)[^]*and is healthy[^]*left to slipway apply/);
+    expect(stderr).toMatch(/\(selected\)[^]*and is healthy[^]*more steps?: run slipway apply/);
     expect(await lab.kubectl('get secret hidden -o go-template="{{.data.word | base64decode}}"')).toBe('found');
     expect(await lab.kubectl('get configmap later --ignore-not-found')).toBe('');
     expect(await lab.kubectl('get nodes -o name')).toBe('node/cp-1');

@@ -161,7 +161,7 @@ describe('the network between hosts', () => {
       ['w-1', 'ok', '-', 'ok'],
       ['w-2', 'ok', 'ok', '-'],
     ]);
-    expect(stdout).toContain('tried: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld');
+    expect(stdout).toContain('ports tested: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld');
     expect(stdout).toContain('6 of 6 paths between 3 hosts are open');
     await expectNothingLeft();
   });

@@ -127,7 +127,7 @@ describe('a six-line cluster file on three fresh hosts', () => {
 
   test('has a network without a flaw, tried with the ports that its daemons hold', async () => {
     const { stdout } = await lab.ok('verify', '--network');
-    expect(stdout).toContain('tried: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld');
+    expect(stdout).toContain('ports tested: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld');
     expect(stdout).toContain('6 of 6 paths between 3 hosts are open');
   });
 

@@ -21,8 +21,10 @@ afterAll(() => lab?.down());
 
 test.each([
   ['run.html', 360],
+  ['run.html', 800],
   ['run.html', 1280],
   ['verify.html', 360],
+  ['verify.html', 800],
   ['verify.html', 1280],
 ])('%s fits a window of %i pixels, light and dark, and asks for nothing', async (name, width) => {
   const page = await readFile(join(lab.directory, name), 'utf8');

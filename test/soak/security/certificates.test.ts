@@ -83,7 +83,7 @@ async function killedInEveryStage(lab: TestLab, args: readonly string[], name: R
     const signal = await killedAt(lab, args, (event) => event.code === 'step.done' && event.step.host === 'cp-2' && next() === stage);
     expect([stage, signal]).toEqual([stage, 'SIGKILL']);
     if (!isSecret(name) && stage !== 'forget')
-      expect((await lab.slipway('certs', 'status')).stdout).toMatch(new RegExp(`authority ${name}, the (next|former)`));
+      expect((await lab.slipway('certs', 'status')).stdout).toMatch(new RegExp(`${name} CA \\((new|previous)`));
   }
 }
 
@@ -128,7 +128,7 @@ describe('authorities and keys', () => {
     expect(await lab.on('cp-1', asBefore)).toBe('namespace/default');
     expect(await missed(['certs', 'rotate-ca'], 'etcd')).toEqual([]);
     expect(await lab.on('w-1', `sha256sum ${PKI}/ca.crt`)).not.toBe(before);
-    expect((await lab.slipway('certs', 'status')).stdout).not.toMatch(/the (next|former)/);
+    expect((await lab.slipway('certs', 'status')).stdout).not.toMatch(/ CA \((new|previous)/);
     expect(await lab.on('cp-1', asBefore)).toContain('Unauthorized');
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
     await lab.ok('verify');
@@ -161,7 +161,7 @@ describe('authorities and keys', () => {
     for (const name of requests) await write(name, await acme.sign(await readFile(join(lab.directory, 'csr', name), 'utf8'), members));
     await lab.ok('certs', 'import', ...requests);
     expect(await missed(['certs', 'rotate-ca', 'etcd'])).toEqual([]);
-    expect((await lab.ok('certs', 'status')).stdout).toContain('authority etcd (Acme etcd, signs elsewhere)');
+    expect((await lab.ok('certs', 'status')).stdout).toContain('etcd CA (Acme etcd, external key)');
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
     await lab.ok('verify');
   });

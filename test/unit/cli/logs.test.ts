@@ -54,7 +54,7 @@ describe('logs', () => {
     expect([(await shown('last')).out(), (await shown('status')).out()]).toEqual(['error: changed\n', 'error: looked\n']);
   });
 
-  test('make a page of a run: when each phase was at work, how long on each host, and what was checked', async () => {
+  test('make a page of a run: the result and the checks first, then the time of each phase and host', async () => {
     const done = (host: string, phase: string, [from, to]: [number, number]): Record<string, unknown> => ({
       ...{ time: new Date(Date.UTC(2026, 10, 21, 8, 0, to)).toISOString(), code: 'step.done', ms: (to - from) * 1000 },
       step: { ...step, host, phase },
@@ -73,7 +73,8 @@ describe('logs', () => {
     const page = await readFile(file, 'utf8');
     expect(page).toContain('<title>prod: slipway apply</title>');
     expect(page).toMatch(/<th scope="row">Kubelets<\/th><td>2\.0 s<\/td><td><span class="bar" style="margin-left: 60\.0%; width: 40\.0%">/);
-    expect(page).toMatch(/<th scope="row">w-1<\/th><td><\/td><td>2\.0 s<\/td>/);
+    expect(page).toMatch(/>cp-1<\/th><td class="short">2<\/td><td class="short">5\.0 s<\/td><td>etcd \(4\.0 s\)</);
+    expect(page).toMatch(/>Succeeded<[^]*>1 of 1 checks passed<[^]*>Checks<[^]*>Phases<[^]*>Hosts<\/h2>/);
     expect(page).toContain('2 &lt;nodes&gt;');
     expect((await shown('--report', join(env.XDG_STATE_HOME, 'run.pdf'))).err()).toContain('[REPORT_FORMAT_UNKNOWN]');
   });
@@ -95,10 +96,10 @@ describe('logs', () => {
     expect(await page()).toMatch(/w-1: no room<\/p>\s*<pre>99%<\/pre>\s*<p>Next: make some/);
   });
 
-  test('make a page that does not count as done what was put back', async () => {
+  test('make a page that does not count rolled back steps as done', async () => {
     const done = [step, { ...step, id: 'other' }].map((one) => ({ code: 'step.done', step: one, ms: 1 }));
     await logged('apply', 8, ...done, { code: 'step.undone', step });
-    expect(await page()).toContain('<dd>1 done, 1 put back</dd>');
+    expect(await page()).toContain('<dd>1 done, 1 rolled back</dd>');
   });
 
   test('know what the last whole upgrade of a cluster took', async () => {

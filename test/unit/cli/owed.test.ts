@@ -72,7 +72,7 @@ describe('what hosts are owed that did not answer', () => {
   test('is in the last words of a run, as phases are that it left out', async () => {
     const error = new SlipwayError('nobody there', { code: 'REMOTE_UNREACHABLE', category: 'unreachable' });
     const finish = await carry(['kubelet'], [{ host: base.cluster.hosts[1]!, error }]);
-    expect(inPart(finish, '2 s')).toBe('Nothing to change in the rest (2 s). Left out: w-1 and the phase kubelet.');
+    expect(inPart(finish, '2 s')).toBe('Nothing else to change (2 s). Skipped: w-1 and the phase kubelet.');
     expect(inPart(await carry([]), '2 s')).toBeUndefined();
   });
 

@@ -76,7 +76,7 @@ test('the second plan of a restore is shown', async () => {
     expect(await confirmRest({ plan, context, diffs: {} })).toBe(true);
     return { kind: 'unchanged', pending: 2 };
   });
-  expect(await restored('1.36.3', OLDER)).toMatch(/cp-1: write it[^]*2 more steps, which are left to slipway apply/);
+  expect(await restored('1.36.3', OLDER)).toMatch(/On cp-1:\n {2}~ write it[^]*2 more steps: run slipway apply/);
 });
 
 test('nothing comes back beside a cluster file of another version', async () => {

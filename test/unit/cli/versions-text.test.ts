@@ -10,8 +10,8 @@ const at = (version: string): Context => ({ ...going(version, version), upgradin
 
 describe('status tells of versions', () => {
   test('until when they are supported, and which comes next', () => {
-    expect(told(at('1.36.3'))).toBe('Kubernetes 1.36 gets fixes until 2027-06-28.\n  next: slipway upgrade --to 1.36.8');
-    expect(told({ ...at('1.34.4'), now: Date.UTC(2026, 11, 18) })).toContain('1.34 has had no fixes since 2026-10-27');
+    expect(told(at('1.36.3'))).toBe('Kubernetes 1.36 is supported until 2027-06-28.\n  next: slipway upgrade --to 1.36.8');
+    expect(told({ ...at('1.34.4'), now: Date.UTC(2026, 11, 18) })).toContain('1.34 reached its end of life on 2026-10-27');
   });
 
   test('what is newer than goes with them', () => {

@@ -54,7 +54,7 @@ cp-1       -     ok   ok   0.0 s
 w-1        ok    -    ok   0.0 s
 w-2        ok    ok   -    0.0 s
 
-tried: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld
+ports tested: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld
 
 prod: 6 of 6 paths between 3 hosts are open (1.2 s)`);
   });
@@ -77,7 +77,7 @@ cp-1       -     tcp/10250,udp/8472  mtu 1400  0.0 s
 w-1        ?     -                   ok        0.0 s
 w-2        ok    udp/8472            -         +2.3 s
 
-tried: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld
+ports tested: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld
 
 FAIL  cp-1 does not reach w-1 on tcp port 10250 (kubelet): nothing arrives
       next: Allow tcp 10250 on w-1 from cp-1, and in any firewall between them (including security groups). iptables-save and nft list ruleset show a host’s own rules.
@@ -90,7 +90,7 @@ prod: 2 of 6 paths between 3 hosts are open (1.2 s)`);
   test('of many hosts has only those with trouble', () => {
     const context = large(40);
     expect(text(report(context))).toBe(
-      'tried: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld\n\nprod: 1640 of 1640 paths between 41 hosts are open (1.2 s)',
+      'ports tested: tcp 6443 kube-apiserver, tcp 10250 kubelet, udp 8472 flanneld\n\nprod: 1640 of 1640 paths between 41 hosts are open (1.2 s)',
     );
     const made = report(context, { state: ({ to }) => (to === 'w-7' ? { state: 'blocked', why: 'nothing arrives' } : {}) });
     const lines = text(made).split('\n');

@@ -64,19 +64,19 @@ ok    Every node is Ready               3 nodes
 -     Pods reach a Service by its name
       not tried: no pod runs
 
-prod: 1 passed, 1 with warnings, 1 failed, 1 not tried (4.3 s)`);
+prod: 1 passed, 1 with warnings, 1 failed, 1 skipped (4.3 s)`);
   });
 
   test('as a page tells first what does not work, and takes nothing that a host said for a part of it', () => {
     const page = verifyPage(report);
-    expect(page).toContain('<title>prod: Not everything works</title>');
+    expect(page).toContain('<title>prod: Verification failed</title>');
     expect([...page.matchAll(/<h2[^>]*>(.*)<\/h2>/g)].map(([, heading]) => heading)).toEqual([
-      ...['Failed', 'Not tried', 'Warnings'],
-      ...['Hosts', 'Passed', 'Binaries and images'],
+      ...['Failed', 'Skipped', 'Warnings'],
+      ...['Passed checks', 'Hosts', 'Binaries and images'],
     ]);
     expect(page).toContain('kubelet.service is &quot;inactive&quot; &amp; &lt;odd&gt;');
     expect(page).not.toMatch(/<script|<odd>|(?:src|href)=|url\(/);
-    expect(verifyPage({ ...report, ok: true, checks: answers.slice(2, 3) })).toContain('<p class="verdict pass">Everything works</p>');
+    expect(verifyPage({ ...report, ok: true, checks: answers.slice(2, 3) })).toContain('<p class="verdict pass">Verification passed</p>');
   });
 
   test('as a page has what an auditor asks for: pods, hosts, certificates and digests, the same of several hosts once', () => {
@@ -95,12 +95,12 @@ prod: 1 passed, 1 with warnings, 1 failed, 1 not tried (4.3 s)`);
     );
     expect(rows).toEqual(
       expect.arrayContaining([
-        'cp-1 not tried yes',
-        'w-1 no not tried',
+        'cp-1 – yes',
+        'w-1 no –',
         'w-1 10.0.0.11 worker Debian 13, Linux 6.12.1 2 2 GiB',
-        '2027-11-01 kubelet every host',
+        '2027-11-01 kubelet all hosts',
         'etcd/3.7.3 ab12 cp-1',
-        'kubelet/1.36.3 cd34 every host',
+        'kubelet/1.36.3 cd34 all hosts',
       ]),
     );
   });
