@@ -5,8 +5,9 @@ import { once } from '../base/once.ts';
 import { ARTEFACT_NAMES, type ArtefactName } from '../config/artefact-names.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
 import type { Facts } from '../facts/facts.ts';
-import type { Component, Declaration } from './component.ts';
+import type { Component, Declaration, PackageUse } from './component.ts';
 import { components } from './index.ts';
+import { uniquePackages } from './packages.ts';
 
 /** What declarations are made from. */
 export interface Declaring {
@@ -32,6 +33,10 @@ export interface Declared {
 /** Names of all units that are to run: a component's own, then its companions. */
 export const unitsIn = ({ declaration: { unit, companions = [] } }: Declared): string[] =>
   [...(unit === undefined ? [] : [unit]), ...companions].map(({ name }) => name);
+
+/** The distribution packages that these declarations need. */
+export const packagesIn = (declared: readonly Declared[]): PackageUse[] =>
+  uniquePackages(declared.flatMap(({ declaration }) => declaration.packages ?? []));
 
 /** What the components declare for a host. Nearly every phase asks. */
 export const declarations = (declaring: Declaring, host: Host): Declared[] => declaredBy(declaring)(host);

@@ -1,4 +1,4 @@
-import { declarations, nodeImages, versionsOn } from '../components/declare.ts';
+import { declarations, packagesIn, nodeImages, versionsOn } from '../components/declare.ts';
 import { filesOf, versionOf } from '../artifacts/catalogue.ts';
 import { contentDigest } from '../artifacts/digest.ts';
 import { lockedIn } from '../artifacts/locked.ts';
@@ -32,7 +32,7 @@ export const deliverArtifacts: Phase<Context> = {
         ...artefactNames(context, host).map((name) => delivery(context, host, name)),
       ];
       const system = osModule(context.facts[host.name]!);
-      const uses = declarations(context, host).flatMap(({ declaration }) => declaration.packages ?? []);
+      const uses = packagesIn(declarations(context, host));
       const packages: Desired[] = uses.map(({ name, provides }) => {
         if (!system) throw bug(`preflight let an unsupported system pass: ${host.name}`);
         const names = [system.packageNames[name]];
@@ -135,9 +135,7 @@ export function isBundled(context: Context, host: Host, name: PackageUse['name']
 /** The packages that are still to be installed on a host. */
 export function missingPackages(context: Context, host: Host): PackageUse[] {
   const { commands } = stateOf(context, host);
-  return declarations(context, host)
-    .flatMap(({ declaration }) => declaration.packages ?? [])
-    .filter(({ provides }) => !provides.every((command) => commands.includes(command)));
+  return packagesIn(declarations(context, host)).filter(({ provides }) => !provides.every((command) => commands.includes(command)));
 }
 
 export function artefactOf(context: Context, host: Host, name: string): Artefact {

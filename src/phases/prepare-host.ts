@@ -1,6 +1,6 @@
 import { sh } from '../base/quote.ts';
 import { list } from '../base/words.ts';
-import { declarations } from '../components/declare.ts';
+import { declarations, packagesIn } from '../components/declare.ts';
 import { kernelModules, node } from '../components/node.ts';
 import { isEtcdMember, isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -41,7 +41,7 @@ function record(context: Context, host: Host): Desired[] {
     host: host.name,
     units: declared.flatMap(({ unit }) => (unit ? [unit.name] : [])),
     users: declared.flatMap(({ user }) => (user ? [user.name] : [])),
-    packages: declared.flatMap(({ packages = [] }) => packages.map(({ name }) => name)),
+    packages: packagesIn(declarations(context, host)).map(({ name }) => name),
     artefacts: artefactNames(context, host).map((name) => `${name}/${artefactVersion(context, host, name)}`),
   };
   return [

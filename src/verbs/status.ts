@@ -11,7 +11,7 @@ import { NO_QUORUM } from '../checks/verify/etcd.ts';
 import { judgeSysctls } from '../checks/verify/forwarding.ts';
 import type { Answer } from '../checks/verify/index.ts';
 import { onceEach } from '../checks/verify/verify.ts';
-import { asFarAsKnown, declarations } from '../components/declare.ts';
+import { asFarAsKnown, declarations, packagesIn } from '../components/declare.ts';
 import { isNode } from '../components/topology.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
 import type { Gathered } from '../engine/pipeline.ts';
@@ -202,8 +202,8 @@ function notForwarding(known: Known, context: Context): Problem[] {
 /** A package that was on a host before us may go with what it came for, as by apt autoremove. */
 function lostPackages(known: Known, context: Context): Problem[] {
   const lost = installedHosts(known, context).flatMap((host) =>
-    declarations(asFarAsKnown(context), host)
-      .flatMap(({ declaration: { packages = [] } }) => packages.flatMap(({ provides }) => provides))
+    packagesIn(declarations(asFarAsKnown(context), host))
+      .flatMap(({ provides }) => provides)
       .filter((command) => !context.states[host.name]!.commands.includes(command))
       .map((command) => ({ host: host.name, command })),
   );

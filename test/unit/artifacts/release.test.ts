@@ -46,7 +46,7 @@ test('the digest of everything in the catalogue is known, but of what is named h
   const all = kubernetesVersions.flatMap((kubernetesVersion) =>
     (['amd64', 'arm64'] as const).flatMap((arch) => artefactsFor({ kubernetesVersion, arch }).map(digestKey)),
   );
-  const without = ['containerd 2.4.3', 'flanneld 0.28.11'];
+  const without = ['containerd 2.4.3', 'flanneld 0.28.11', 'kube-router 2.12.1'];
   expect(new Set(all.filter((key) => !(key in digests)))).toEqual(new Set(without.flatMap((what) => [`${what} amd64`, `${what} arm64`])));
   expect(Object.keys(digests).filter((key) => !all.includes(key))).toEqual([]);
   expect(Object.values(digests).filter((digest) => !/^[0-9a-f]{64}$/.test(digest))).toEqual([]);

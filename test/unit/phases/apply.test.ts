@@ -33,7 +33,7 @@ describe('the plan of apply', () => {
   test('starts what talks to the API when there is one', () => {
     const { steps } = makePlan(apply, contextOf(), {});
     const waiting = steps.filter(({ action, needs }) => action.kind === 'unit' && needs.includes(apiStep({ name: 'cp-1' })));
-    const clients = ['kubelet', 'flanneld', 'kube-proxy'];
+    const clients = ['kubelet', 'flanneld', 'kube-proxy', 'kube-router'];
     expect(named(waiting)).toEqual(['cp-1', 'w-1', 'w-2'].flatMap((host) => clients.map((name) => `${host}/${name}/unit`)).sort());
   });
 
@@ -96,7 +96,7 @@ describe('the plan of apply', () => {
   test('sends a node what it needs in the order of need', () => {
     const { steps } = makePlan(apply, contextOf(), {});
     expect(steps.flatMap(({ host, action }) => (host === 'w-1' && action.kind === 'artefact' ? [action.name] : [])).join(' ')).toBe(
-      'containerd runc cni-plugins image-pause kubelet image-coredns flanneld kube-proxy crictl',
+      'containerd runc cni-plugins image-pause kubelet image-coredns flanneld kube-proxy kube-router crictl',
     );
   });
 

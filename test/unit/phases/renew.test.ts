@@ -92,7 +92,7 @@ describe('certificates that have all ended', () => {
     const context = late(installed(contextOf()));
     const steps = planned(context);
     const revived = steps.filter(({ phase }) => phase.startsWith('revive'));
-    const node = 'api-endpoint.service, kubelet.service, flanneld.service, kube-proxy.service';
+    const node = 'api-endpoint.service, kubelet.service, flanneld.service, kube-proxy.service, kube-router.service';
     expect(revived.map(({ host, summary, needs }) => [host, summary.replace(/.*: /, ''), needs])).toEqual([
       ['cp-1', 'kube-apiserver.service, kube-controller-manager.service, kube-scheduler.service', []],
       ['cp-1', node, ['cp-1/addons/api']],

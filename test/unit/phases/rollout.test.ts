@@ -321,7 +321,7 @@ describe('a member of etcd', () => {
   });
 });
 
-const NODE_COMPONENTS = ['api-endpoint', 'containerd', 'kubelet', 'flanneld', 'kube-proxy', 'slipway-forwarding'];
+const NODE_COMPONENTS = ['api-endpoint', 'containerd', 'kubelet', 'flanneld', 'kube-proxy', 'kube-router', 'slipway-forwarding'];
 
 /** A control plane and two workers, installed without flags, and to be what `spec` says. */
 function nodes(spec: string, change: Record<string, (state: HostState) => HostState> = {}): Context {

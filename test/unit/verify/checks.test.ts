@@ -36,7 +36,9 @@ describe('units', () => {
     Object.entries({ Id: id, LoadState: 'loaded', ActiveState: 'active', SubState: 'running', Result: 'success', NRestarts: 0, ...fields })
       .map(([key, value]) => `${key}=${value}`)
       .join('\n');
-  const worker = ['api-endpoint', 'containerd', 'kubelet', 'flanneld', 'kube-proxy', 'kube-router', 'slipway-forwarding'].map((name) => `${name}.service`);
+  const worker = ['api-endpoint', 'containerd', 'kubelet', 'flanneld', 'kube-proxy', 'kube-router', 'slipway-forwarding'].map(
+    (name) => `${name}.service`,
+  );
   const printed = (change: (name: string, look: 'before' | 'after') => Record<string, string | number>, logs = ''): string =>
     `@before\n${worker.map((name) => block(name, change(name, 'before'))).join('\n\n')}\n@after\n${worker.map((name) => block(name, change(name, 'after'))).join('\n\n')}\n${logs}`;
   const kubelet = (fields: Record<string, string | number>) => (name: string) => (name === 'kubelet.service' ? fields : {});
@@ -801,6 +803,7 @@ describe('the quick look', () => {
       'kubelet',
       'flanneld',
       'kube-proxy',
+      'kube-router',
       'slipway-forwarding',
     ];
     const state = {

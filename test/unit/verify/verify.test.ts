@@ -14,7 +14,7 @@ describe('a verification of hosts that nobody reaches', () => {
       deep: true,
       suffix: 'abc',
     });
-    expect(answers.map(({ id }) => id)).toEqual(verifyChecks.map(({ id }) => id));
+    expect(answers.map(({ id }) => id)).toEqual(verifyChecks.map(({ id }) => id).filter((id) => id !== 'unenforced-policies'));
     expect(answers.filter(({ ok }) => ok === 'fail').map(({ id }) => id)).toEqual(['hosts', 'pods']);
     expect(answers.find(({ id }) => id === 'hosts')).toMatchObject({ message: 'cp-1, w-1 and w-2: nobody is there' });
     // Whose hosts they are was gathered before.
