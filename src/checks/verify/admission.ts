@@ -33,19 +33,19 @@ export const admission: VerifyCheck = {
     // An API server that is down has a check of its own.
     const output = outputs.find((text) => text.includes('@configurations\n{')) ?? outputs.find((text) => text === 'accepted');
     if (output === undefined) return notTried('no API server responds');
-    return verdict(blockersIn(output), { message: 'none blocks updates of leases or nodes' });
+    const blockers = blockersIn(output);
+    const [refusal] = refusalsIn(output);
+    // A write that failed for another reason never reached admission, so it proves nothing.
+    if (refusal && blockers.length === 0) return notTried(`a dry run of updating ${refusal.resource} failed: ${refusal.error}`);
+    return verdict(blockers, { message: 'none blocks updates of leases or nodes' });
   },
 };
 
 /** The objects to blame, by what templates/scripts/checks/admission.sh printed. */
 export function blockersIn(output: string): VerifyFinding[] {
-  const [head = '', json = ''] = output.split('@configurations\n');
-  const refusals = [...head.matchAll(/^refused (\S+) (.*)$/gm)].map(([, resource, error]): Refusal => ({
-    resource: resource!,
-    error: error!,
-  }));
+  const [, json = ''] = output.split('@configurations\n');
   const configurations = parseJson(json, configurationsSchema)?.items ?? [];
-  const blamed = refusals.flatMap((refusal) =>
+  const blamed = refusalsIn(output).flatMap((refusal) =>
     [...policiesOf(refusal), ...webhooksOf(refusal, configurations)].map((by) => ({ by, ...refusal })),
   );
   return [...new Set(blamed.map(({ by }) => by))].map((object) => {
@@ -56,6 +56,9 @@ export function blockersIn(output: string): VerifyFinding[] {
     });
   });
 }
+
+const refusalsIn = (output: string): Refusal[] =>
+  [...output.matchAll(/^refused (\S+) (.*)$/gm)].map(([, resource, error]) => ({ resource: resource!, error: error! }));
 
 function policiesOf({ error }: Refusal): string[] {
   const [, binding] = /with binding '([^']{1,253})' denied request/.exec(error) ?? [];

@@ -95,14 +95,16 @@ describe('a cluster of one control plane and one worker', () => {
   });
 
   test('names a webhook that blocks the control plane first, with the command that removes it', async () => {
+    const { checks } = JSON.parse((await lab.slipway('verify', '-o', 'json')).stdout);
+    expect(checks.find(({ id }: { id: string }) => id === 'admission')).toMatchObject({ ok: 'pass' });
     await lab.kubectl(`apply -f - <<'END'\n${WEBHOOK}\nEND`);
     await lab.on('cp-1', 'systemctl restart kube-controller-manager');
     const [first] = await problems();
+    await lab.kubectl('delete validatingwebhookconfiguration/guard');
     expect(first).toMatchObject({
       severity: 'error',
       next: expect.stringContaining('kubectl delete validatingwebhookconfiguration/guard'),
     });
-    await lab.kubectl('delete validatingwebhookconfiguration/guard');
     await well(lab);
   });
 

@@ -38,3 +38,10 @@ test('names the binding of an admission policy that denies them', () => {
   const { hint } = answerTo("leases ValidatingAdmissionPolicy 'frozen' with binding 'frozen-all' denied request: failed expression");
   expect(hint).toContain('kubectl delete validatingadmissionpolicybinding/frozen-all');
 });
+
+test('does not pass when a write fails before it reaches admission', () => {
+  expect(answerTo('leases Error from server (Forbidden): cannot update resource "leases"')).toMatchObject({
+    ok: 'untried',
+    message: expect.stringContaining('(Forbidden)'),
+  });
+});
