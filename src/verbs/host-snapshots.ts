@@ -1,6 +1,5 @@
 import { basename } from 'node:path/posix';
 import { PassThrough } from 'node:stream';
-import semver from 'semver';
 import { SlipwayError } from '../base/errors.ts';
 import { sh } from '../base/quote.ts';
 import { andMore } from '../base/words.ts';
@@ -9,7 +8,7 @@ import { LOCAL_SNAPSHOTS } from '../components/snapshots.ts';
 import type { Context } from '../phases/context/context.ts';
 import { accepted, ENCRYPTED_BY, encryptionKeyName } from '../pki/rotation.ts';
 import { knownMembers } from '../view/members.ts';
-import { localSnapshots, type LocalSnapshot } from '../view/snapshots.ts';
+import { isReadableBy, localSnapshots, type LocalSnapshot } from '../view/snapshots.ts';
 import { snapshotOf, versionsRunning } from '../view/upgrades.ts';
 import { WITHOUT_ETCD } from './guards/changes.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -37,9 +36,8 @@ export function chooseSnapshot(context: Context, name: string | undefined): Loca
       hint: names.length > 0 ? `available, newest first: ${andMore(names, 15)}` : 'restore a backup instead: slipway restore FILE',
     });
   }
-  // API servers read what the previous minor version stored, as they do after every upgrade.
   const { version } = context.cluster.kubernetes;
-  if ([0, 1].includes(semver.minor(version) - semver.minor(chosen.kubernetes))) return chosen;
+  if (isReadableBy(chosen, version)) return chosen;
   throw new SlipwayError(`the snapshot ${chosen.name} is of Kubernetes ${chosen.kubernetes}, and the cluster file has ${version}`, {
     code: 'BACKUP_OTHER_VERSION',
     category: 'refused',

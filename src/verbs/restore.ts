@@ -14,6 +14,7 @@ import { loadCluster } from '../config/load.ts';
 import { createFile } from '../config/replace.ts';
 import type { LocalHandler } from '../engine/materials.ts';
 import { runPipeline, together, type Finish } from '../engine/pipeline.ts';
+import type { Context } from '../phases/context/context.ts';
 import { keepingSettings } from '../phases/context/keeping.ts';
 import type { SendParameters, SnapshotToRestore } from '../phases/restore-backup.ts';
 import { needsFullApply, removedHostNames } from '../phases/restore-hosts.ts';
@@ -21,6 +22,7 @@ import type { RestoreFrom } from '../phases/restore.ts';
 import { bringBackState, type Encryption } from '../pki/state-files.ts';
 import { stateDirectory } from '../pki/state.ts';
 import { END_RESTORE } from '../view/members.ts';
+import { localSnapshots } from '../view/snapshots.ts';
 import { apply } from './apply.ts';
 import { FIXED_CHECK, refuseOtherFields } from './fixed-in-backup.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -29,6 +31,7 @@ import { applying } from './planning.ts';
 import { readRemovals, writeRemovals } from './removals.ts';
 import { repair } from './repair.ts';
 import { renewCopies, working, type Confirm } from './run.ts';
+import { takeLocalSnapshots } from './take-snapshots.ts';
 
 export interface RestoreOptions extends RestoreFrom {
   confirm: Confirm;
@@ -147,6 +150,7 @@ export async function restoreSnapshot(
   const noted = await readRemovals(directory);
   // As the hosts were before anything was changed.
   let found = { needsApply: true, removed: noted };
+  let before: Context | undefined;
   const pipeline = applying(open, {
     playbook: restoreFromBackup({ size, sha256, run: open.lock.run, at: Date.now(), removed: noted }),
     restoring: true,
@@ -154,6 +158,7 @@ export async function restoreSnapshot(
     keeping: (context) => (needsFullApply(context) ? context : keepingSettings(context)),
     async confirm(proposal) {
       if (!(await confirm(proposal))) return false;
+      before = proposal.context;
       found = { needsApply: needsFullApply(proposal.context), removed: removedHostNames(proposal.context, noted) };
       // The API is about to forget them, and this run may be interrupted.
       await writeRemovals(directory, found.removed);
@@ -174,6 +179,8 @@ export async function restoreSnapshot(
   const { finish: second, pending } = found.needsApply ? { finish: await apply(open, rest), pending: 0 } : await repair(open, rest);
   if (second.kind === 'declined') return second;
   for (const { name } of etcdMembers(open.cluster)) await (await open.runner(name)).run(END_RESTORE);
+  // The backup's state directory may lack the key that encrypts the local snapshots.
+  if (snapshot.withKeys && before && localSnapshots(before).length > 0) await takeLocalSnapshots(open, before);
   return { ...together(finish, second), ...(pending > 0 && { pending }) };
 
   async function send({ host, path }: SendParameters, { progress, signal }: Parameters<LocalHandler>[1]): Promise<void> {

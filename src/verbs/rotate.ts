@@ -13,6 +13,7 @@ import type { AuthorityRecord } from '../pki/types.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying, type Wanted } from './planning.ts';
 import { copyForBackups, renewCopies, type Confirm, type VerbPipeline } from './run.ts';
+import { takeLocalSnapshots } from './take-snapshots.ts';
 
 export interface RotateOptions {
   /** None: what an earlier run has begun, or else all of `among`. */
@@ -137,6 +138,8 @@ export async function rotate(open: OpenCluster, options: RotateOptions): Promise
   let waitsFor: Rotated['waitsFor'];
   while (finish.kind !== 'declined') {
     const over = left.filter((name) => stage(name) === 'forget');
+    // Earlier snapshots need the dropped key. This comes before the rotation is recorded as complete, so that an interrupted run repeats it.
+    if (over.includes('encryption-key')) await takeLocalSnapshots(open, context!);
     if (over.length > 0) await state.advance(new Set(over), new Map());
     // A wait begins when the hosts have come to it, however long ago the state directory did.
     const arrived = left.filter((name) => (hasTokens(name) || isUnvouched(name)) && settledAt(state.inventory(), name) === undefined);

@@ -1,3 +1,4 @@
+import semver from 'semver';
 import { LOCAL_SNAPSHOTS, SNAPSHOTS_PROBE } from '../components/snapshots.ts';
 import { etcdMembers } from '../components/topology.ts';
 import type { Observed } from './observed.ts';
@@ -42,3 +43,7 @@ export const localSnapshots = ({ cluster, states, now }: Observed & { now: numbe
     etcdMembers(cluster).flatMap(({ name }) => parseSnapshots(name, states[name]?.probes[SNAPSHOTS_PROBE.name] ?? '')),
     now,
   );
+
+/** API servers read what the previous minor version stored, as they do after every upgrade. */
+export const isReadableBy = (snapshot: LocalSnapshot, kubernetes: string): boolean =>
+  [0, 1].includes(semver.minor(kubernetes) - semver.minor(snapshot.kubernetes));

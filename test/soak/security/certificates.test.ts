@@ -137,6 +137,8 @@ describe('authorities and keys', () => {
   test('of Secrets and tokens are replaced; etcd has no value of the old key', async () => {
     expect(await missed(['secrets', 'rotate'], 'encryption-key')).toEqual([]);
     expect(await lab.on('cp-1', KEYS)).toBe('k8s:enc:secretbox:v1:key-2');
+    const snapshots = await lab.everywhere('grep -lF k8s:enc:secretbox:v1:key-2: /var/lib/slipway/snapshots/*.db 2>/dev/null || :');
+    expect(Object.keys(snapshots).filter((host) => snapshots[host] !== '')).toEqual(['cp-1', 'cp-2', 'cp-3']);
     await lab.ok('verify');
   });
 

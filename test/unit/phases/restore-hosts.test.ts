@@ -5,6 +5,7 @@ import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { needsFullApply, refuseRemovedHosts, removedHostNames } from '../../../src/phases/restore-hosts.ts';
 import { chooseSnapshot } from '../../../src/verbs/host-snapshots.ts';
+import { outdatesSnapshots } from '../../../src/verbs/upgrade.ts';
 import { contextOf, stuck } from './context.ts';
 import { installed } from './installed.ts';
 
@@ -99,6 +100,13 @@ describe('the local snapshot to restore', () => {
   test('is the newest with a plausible date, or the one that is named', () => {
     expect(chooseSnapshot(context, undefined)).toMatchObject({ host: 'cp-1', path: `/var/lib/slipway/snapshots/${names[0]}.db` });
     for (const given of [names[1], `/var/lib/slipway/snapshots/${names[1]}.db`]) expect(chooseSnapshot(context, given).name).toBe(names[1]);
+  });
+
+  test('is replaced after an upgrade or rollback only if the cluster cannot restore it', () => {
+    const isReplaced = (version: string): boolean =>
+      outdatesSnapshots(withProbes(running, { snapshots: `snapshot cp-1-20261120T000000Z-v${version}.db 9` }));
+    expect(['1.38.0', '1.37.2', '1.36.3', '1.35.4'].map(isReplaced)).toEqual([true, false, false, true]);
+    expect(outdatesSnapshots(running)).toBe(false);
   });
 
   test('must exist, and be of this or the previous minor version', () => {

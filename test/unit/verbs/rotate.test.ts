@@ -2,6 +2,9 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
+import { SlipwayError } from '../../../src/base/errors.ts';
+import { etcdMembers } from '../../../src/components/topology.ts';
+import type { EngineEvent } from '../../../src/engine/events.ts';
 import * as engine from '../../../src/engine/pipeline.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { certificatesOf } from '../../../src/phases/issue-certificates.ts';
@@ -29,6 +32,10 @@ let later: number;
 /** Of the authority that signs until the rotation goes on. */
 let lacksSignatures: boolean;
 let asks: boolean;
+/** What the hosts were told to run, with the stage of the encryption key at that time. */
+let commands: string[];
+let respond: () => Promise<{ code: number }>;
+let warnings: EngineEvent[];
 
 /** All that a run does to the state directory, without hosts. */
 async function runPipeline(pipeline: VerbPipeline): Promise<unknown> {
@@ -63,9 +70,15 @@ function rotated(options: Partial<RotateOptions>, cluster = fresh.cluster): Retu
     store,
     gather,
     locate: () => ({}),
-    emit: () => {},
+    emit: (event: EngineEvent) => event.code === 'warning' && warnings.push(event),
+    runner: async (name: string) => ({
+      run(script: string) {
+        commands.push(`${name}, next stage ${stageOf(state.inventory(), 'encryption-key')}: ${script}`);
+        return respond();
+      },
+    }),
   } as unknown as OpenCluster;
-  runs = [];
+  [runs, commands, warnings] = [[], [], []];
   return rotate(open, { names: [], among: rotatedSecrets, confirm: async () => true, ...options });
 }
 
@@ -86,6 +99,7 @@ const generationOf = (name: Rotatable): number => state.inventory().secrets[name
 beforeEach(async () => {
   const now = Date.now();
   [later, lasts, lacksSignatures, asks] = [0, Infinity, false, false];
+  respond = async () => ({ code: 0 });
   jest.spyOn(Date, 'now').mockImplementation(() => now + later);
   root = await mkdtemp(join(tmpdir(), 'slipway-rotate-'));
   state = await openState(join(root, 'state'), { cluster: 'c' });
@@ -163,6 +177,38 @@ test('a snapshot from the middle of a rotation is refused once the former key is
   await interrupted(2, options);
   await expect(refuseDroppedKey(open, middle)).rejects.toMatchObject({ code: 'RESTORE_KEY_DROPPED' });
   await refuseDroppedKey(open, afterwards);
+});
+
+describe('a new local snapshot', () => {
+  const members = etcdMembers(fresh.cluster).map(({ name }) => name);
+  const taken = members.map((name) => `${name}, next stage forget: systemctl restart slipway-snapshot.service`);
+
+  test('is taken on every etcd member once the old encryption key is dropped, and for no other key', async () => {
+    await rotated({});
+    expect([commands, warnings]).toEqual([taken, []]);
+    await rotated({ names: ['service-account.key'], endTokens: true });
+    expect(commands).toEqual([]);
+  });
+
+  test('is taken by the next run after an interruption', async () => {
+    respond = () => Promise.reject(new SlipwayError('interrupted', { code: 'ABORTED', category: 'aborted' }));
+    await expect(rotated({ names: ['encryption-key'] })).rejects.toThrow('interrupted');
+    respond = async () => ({ code: 0 });
+    await rotated({});
+    expect([commands, generationOf('encryption-key')]).toEqual([taken, 2]);
+  });
+
+  test.each([
+    ['the service fails', async () => ({ code: 1 })],
+    ['the host is lost', () => Promise.reject(new SlipwayError('lost', { code: 'REMOTE_CONNECTION_LOST', category: 'unreachable' }))],
+  ])('is a warning with the command to run when %s', async (_, failing) => {
+    respond = failing;
+    expect((await rotated({})).finish.kind).toBe('changed');
+    expect(stageOf(state.inventory(), 'encryption-key')).toBe('add');
+    expect(warnings).toMatchObject(
+      members.map((name) => ({ host: name, hint: expect.stringContaining('systemctl start slipway-snapshot.service') })),
+    );
+  });
 });
 
 describe('with a file of the user’s in the place of a key', () => {
