@@ -7,7 +7,7 @@ const WRITTEN =
   "find /etc /opt/slipway /usr/local /usr/lib/systemd /var/lib/slipway -xdev -newer /run/mark -not -path '/etc/cni/net.d*' 2>/dev/null || :";
 /** and what it must have left as it was. */
 const KEPT =
-  "systemctl show -p Id,MainPID,ActiveEnterTimestampMonotonic etcd kube-apiserver kubelet kube-proxy flanneld containerd | paste -sd' '; ls -A /var/lib/etcd 2>/dev/null || :";
+  "systemctl show -p Id,MainPID,ActiveEnterTimestampMonotonic etcd kube-apiserver kubelet kube-proxy kube-router flanneld containerd | paste -sd' '; ls -A /var/lib/etcd 2>/dev/null || :";
 
 export interface Refused {
   code: string;

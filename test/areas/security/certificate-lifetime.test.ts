@@ -7,7 +7,7 @@ import { installedLab } from '../../helpers/installed-lab.ts';
 import type { TestLab } from '../../helpers/lab.ts';
 
 const STARTS =
-  'systemctl show -P InvocationID etcd kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy flanneld api-endpoint';
+  'systemctl show -P InvocationID etcd kube-apiserver kube-controller-manager kube-scheduler kubelet kube-proxy kube-router flanneld api-endpoint';
 
 let lab: TestLab;
 beforeAll(async () => {

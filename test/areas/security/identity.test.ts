@@ -210,7 +210,7 @@ describe('a cluster and what belongs to it', () => {
     await refused('NODE_RENAMED', ['plan', 'apply --yes', 'repair --yes', 'join w-9 --yes']);
     await writeFile(clusterFile, text);
     const rename = (to: string): Promise<string> =>
-      lab.on('w-1', `hostname ${to} && echo ${to} >/etc/hostname && systemctl restart kubelet kube-proxy flanneld`);
+      lab.on('w-1', `hostname ${to} && echo ${to} >/etc/hostname && systemctl restart kubelet kube-proxy kube-router flanneld`);
     await rename('elsewhere');
     // Nobody has come by since.
     await lab.ok('verify');
@@ -236,11 +236,11 @@ describe('a cluster and what belongs to it', () => {
     const theirs = await openState(join(lab.directory, 'other', `${lab.name}.state`), { cluster: lab.name });
     const authority = Buffer.from(await theirs.authorityCertificate('kubernetes')).toString('base64');
     await theirs.close();
-    const start = 'systemctl show -p MainPID --value kubelet kube-proxy flanneld';
+    const start = 'systemctl show -p MainPID --value kubelet kube-proxy kube-router flanneld';
     // What they made for the host would lie there, too: it is theirs, whatever is in it.
     await lab.on(
       'w-1',
-      `echo ${authority} | base64 -d >/etc/kubernetes/pki/ca.crt; for name in kubelet kubelet-server kube-proxy flannel-node; do
+      `echo ${authority} | base64 -d >/etc/kubernetes/pki/ca.crt; for name in kubelet kubelet-server kube-proxy kube-router flannel-node; do
 f=/etc/kubernetes/pki/$name.crt; [ ! -f $f ] || cp /etc/kubernetes/pki/ca.crt $f; done`,
     );
     const before = await lab.on('w-1', start);
