@@ -57,6 +57,8 @@ export const kubeRouter: Component = {
           { name: 'run-router', value: 'false' },
           { name: 'run-service-proxy', value: 'false' },
           { name: 'enable-cni', value: 'false' },
+          // It concerns only the controllers that are off, and would warn that all LoadBalancer addresses are rejected.
+          { name: 'strict-external-ip-validation', value: 'false' },
           { name: 'service-cluster-ip-range', value: cluster.network.serviceCidr },
           // Each sync also restores rules that were deleted, or overtaken by another program's. The default is five minutes.
           { name: 'iptables-sync-period', value: '1m' },

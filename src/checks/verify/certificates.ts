@@ -24,6 +24,8 @@ export const SOON = 30;
 
 interface Ending {
   name: string;
+  /** For messages. */
+  label: string;
   host: string | undefined;
   notAfter: number;
   /** See Held. */
@@ -47,12 +49,12 @@ export const certificates: VerifyCheck = {
       const hosts = ending.host === undefined ? [] : [ending.host];
       if (ending.notAfter <= context.now)
         return [
-          failing(hosts, `the certificate ${ending.name} expired on ${date(ending.notAfter)}`, {
+          failing(hosts, `${ending.label} expired on ${date(ending.notAfter)}`, {
             hint: ending.hint,
           }),
         ];
       const isDue = left < SOON && (ending.renewedBy ?? 0) < context.now;
-      return isDue ? [warning(hosts, `the certificate ${ending.name} expires in ${count(left, 'day')}`, { hint: ending.hint })] : [];
+      return isDue ? [warning(hosts, `${ending.label} expires in ${count(left, 'day')}`, { hint: ending.hint })] : [];
     });
     const first = all.reduce((a, b) => (b.notAfter < a.notAfter ? b : a));
     return verdict(findings, {
@@ -82,6 +84,7 @@ function endings(context: CheckContext): Ending[] {
   const { inventory } = context;
   const authorities = Object.entries(inventory.authorities).map(([name, { notAfter }]) => ({
     name: `authority ${name}`,
+    label: `the ${name} CA`,
     host: undefined,
     notAfter,
     hint: `slipway certs rotate-ca ${name}`,
@@ -91,7 +94,9 @@ function endings(context: CheckContext): Ending[] {
     return wantedOn(context, host).flatMap((certificate) => {
       const { path, notAfter, renewedBy } = held(certificate);
       if (notAfter === undefined) return [];
-      return [{ name: certificate.name, host: host.name, notAfter, renewedBy, hint: wayToRenew(context, certificate, { path, notAfter }) }];
+      const { name } = certificate;
+      const hint = wayToRenew(context, certificate, { path, notAfter });
+      return [{ name, label: `the certificate ${name}`, host: host.name, notAfter, renewedBy, hint }];
     });
   });
   return [...authorities, ...leaves];
