@@ -30,6 +30,7 @@ import { refuseImpostors } from '../src/verbs/guards/impostors.ts';
 import { warnOfKeptData } from '../src/verbs/guards/kept-data.ts';
 import { refuseWithoutFounders, warnOfSilentApi, warnOfSkipped, warnOfUnlabelled } from '../src/verbs/guards/left-out.ts';
 import { lockFits } from '../src/verbs/guards/lock.ts';
+import { refuseClosingNodePorts } from '../src/verbs/guards/node-ports.ts';
 import { preflight } from '../src/verbs/guards/preflight.ts';
 import {
   refuseAddingBesideDown,
@@ -87,6 +88,7 @@ export const apply: Playbook<Context, OpenCluster> = {
     refuseSecondLearner,
     refuseAddingBesideDown,
     refuseWithoutFounders,
+    refuseClosingNodePorts,
   ],
   verification: everythingWorks,
 };

@@ -166,7 +166,7 @@ export const flanneld: Component = {
           { name: 'iptables-forward-rules', value: 'false' },
         ],
       },
-      ports: ports(cluster.network.flannel.backend),
+      ports: backendPorts(cluster.network.flannel.backend),
     };
   },
 };
@@ -208,7 +208,7 @@ function etcdFlags(cluster: Cluster): Flag[] {
   ];
 }
 
-function ports(backend: string): PortSpec[] {
+export function backendPorts(backend: string): PortSpec[] {
   switch (backend) {
     case 'vxlan':
       return [{ port: 8472, protocol: 'udp', from: 'nodes', purpose: 'pod network (vxlan)' }];

@@ -1,10 +1,11 @@
-import { contains } from '../config/addresses.ts';
-import type { Cluster } from '../config/cluster.ts';
+import { contains, isIPv4 } from '../config/addresses.ts';
+import type { Cluster, Host } from '../config/cluster.ts';
 import type { Facts } from '../facts/facts.ts';
 import type { Component, FileSpec, PackageUse, PortSpec } from './component.ts';
 import { CNI_PLUGINS, containerdPlace, tasksIn } from './containerd.ts';
 import { CNI_CONFIG } from './cni.ts';
-import { CNI_RESULTS, flannelLinks, masquerades } from './flanneld.ts';
+import { backendPorts, CNI_RESULTS, flannelLinks, masquerades } from './flanneld.ts';
+import { nodePortRules } from './node-ports.ts';
 import { BRIDGE, isNode, nodeAddress, servers, UNITS } from './topology.ts';
 
 const CONFIG = '/etc/slipway/forwarding';
@@ -13,16 +14,26 @@ export const FORWARDING_UNIT = 'slipway-forwarding.service';
 export const LET_IN = `${CONFIG}/apply`;
 /** Lines NETWORK PROTOCOL PORT. */
 export const OPENED_PORTS = `${CONFIG}/ports`;
+/** One network per line: the sources that may reach the overlay port and NodePorts. */
+export const NODE_NETWORKS = `${CONFIG}/node-networks`;
+const RELOAD_FIREWALLD = `${CONFIG}/reload-firewalld.py`;
+
+const BOOT_UNIT = 'slipway-forwarding-boot.service';
+export const BOOT_UNIT_FILE = `${UNITS}/${BOOT_UNIT}`;
 
 /** Units that set up rules of their own, and take away or overrule ours while they do. */
 const dropIns = ['docker.service', 'nftables.service'];
 const dropInDirectory = (unit: string): string => `${UNITS}/${unit}.d`;
 
+const firewalldDropIns = dropInDirectory('firewalld.service');
 const firewalldZone = '/etc/firewalld/zones/slipway-pods.xml';
 const firewalldPolicy = (name: 'nodes' | 'from-pods' | 'to-pods'): string => `/etc/firewalld/policies/slipway-${name}.xml`;
 
 /** Who may connect to what: the files that name other hosts. */
-export const ADMITTED: readonly string[] = [OPENED_PORTS, firewalldPolicy('nodes')];
+export const ADMITTED: readonly string[] = [OPENED_PORTS, NODE_NETWORKS, firewalldPolicy('nodes')];
+
+/** The shell command that decides whether NodePorts are restricted. */
+const RESTRICTS = { always: 'true', never: 'false', 'behind-firewall': 'has_firewall' } as const;
 
 /** What it needs of the distribution. */
 export const forwardingPackages: readonly PackageUse[] = [{ name: 'iptables', provides: ['iptables'] }];
@@ -35,20 +46,25 @@ export const forwarding: Component = {
   rollout: 'batches',
   ownedPaths: [
     `${UNITS}/${FORWARDING_UNIT}`,
+    BOOT_UNIT_FILE,
     ...dropIns.map(dropInDirectory),
+    firewalldDropIns,
     firewalldZone,
     ...(['nodes', 'from-pods', 'to-pods'] as const).map(firewalldPolicy),
   ],
-  openPaths: dropIns.map(dropInDirectory),
+  openPaths: [...dropIns.map(dropInDirectory), firewalldDropIns],
   leaves: { chains: ['SLIPWAY'] },
   declare({ cluster, host, facts, ports }) {
     const node = isNode(host);
-    const { podCidr, serviceCidr, flannel } = cluster.network;
+    const { podCidr, serviceCidr, nodeCidrs, flannel, proxy } = cluster.network;
     const open = ports.flatMap((port) => admitted(cluster, port).map((cidr) => ({ cidr, protocol: port.protocol, port: port.port })));
     const hostPorts = { config: CNI_CONFIG, results: CNI_RESULTS, plugins: CNI_PLUGINS, tasks: tasksIn(containerdPlace(facts).state) };
+    const nodePorts = nodePortRules(cluster);
+    const guard = { nodeNetworks: NODE_NETWORKS, overlayPort: overlayPort(cluster), nodePorts, ipvs: proxy.mode === 'ipvs' };
+    const dropInDirectories = [...dropIns.map(dropInDirectory), ...(facts.firewall.firewalld ? [firewalldDropIns] : [])];
     return {
       packages: node ? forwardingPackages : [],
-      directories: [{ path: CONFIG, mode: '0700' }, ...dropIns.map((unit) => ({ path: dropInDirectory(unit), mode: '0755' }))],
+      directories: [{ path: CONFIG, mode: '0700' }, ...dropInDirectories.map((path) => ({ path, mode: '0755' }))],
       files: [
         {
           path: LET_IN,
@@ -66,11 +82,21 @@ export const forwarding: Component = {
               links: podLinks(cluster).join(' '),
               accept: node && cluster.network.forwarding === 'accept',
               metadataAccess: cluster.network.metadataAccess,
+              guard: node ? guard : undefined,
+              restrictsNodePorts: RESTRICTS[node ? nodePorts.restricted : 'never'],
+              reloadFirewalld: RELOAD_FIREWALLD,
             },
           },
           mode: '0700',
         },
         { path: OPENED_PORTS, from: { template: 'forwarding/ports.hbs', data: { open } }, reloaded: true },
+        ...(node ? [{ path: NODE_NETWORKS, from: { template: 'forwarding/node-networks.hbs', data: { nodeCidrs } }, reloaded: true }] : []),
+        { path: RELOAD_FIREWALLD, from: { template: 'forwarding/reload-firewalld.py.hbs', data: {} } },
+        {
+          path: BOOT_UNIT_FILE,
+          from: { template: 'forwarding/slipway-forwarding-boot.service.hbs', data: { apply: LET_IN } },
+          mode: '0644',
+        },
         ...dropIns.map((unit) => ({
           path: `${dropInDirectory(unit)}/slipway.conf`,
           from: { template: 'forwarding/drop-in.conf.hbs', data: { apply: LET_IN, flushes: unit === 'nftables.service' } },
@@ -82,11 +108,24 @@ export const forwarding: Component = {
         name: FORWARDING_UNIT,
         path: `${UNITS}/${FORWARDING_UNIT}`,
         template: 'forwarding/slipway-forwarding.service.hbs',
-        data: { apply: LET_IN },
+        data: { apply: LET_IN, bootUnit: BOOT_UNIT },
       },
     };
   },
 };
+
+/** The port that every node restricts to the node networks, with or without a host firewall. WireGuard authenticates its peers itself. */
+export function overlayPort({ network: { flannel } }: Cluster): number | undefined {
+  return flannel.backend === 'wireguard' ? undefined : backendPorts(flannel.backend)[0]?.port;
+}
+
+/** The source address of a node's overlay packets, if it is not the private address: flanneld sends from the first address of its interface. */
+export function overlaySource(cluster: Cluster, host: Host, facts: Facts | undefined): string | undefined {
+  if (overlayPort(cluster) === undefined || !isNode(host)) return undefined;
+  const addresses = facts?.interfaces.find(({ name }) => name === host.interface)?.addresses.map(({ address }) => address) ?? [];
+  if (addresses.some((address) => address === host.privateAddress)) return undefined;
+  return addresses.find((address) => isIPv4(address) && !address.startsWith('169.254.')) ?? addresses.find(isIPv4);
+}
 
 /** Where packets with addresses of pods come and go; empty: on the nodes' own network too, where nobody can tell them from others. */
 function podLinks(cluster: Cluster): string[] {
@@ -136,6 +175,11 @@ function firewalldFiles({ podCidr, open, node }: { podCidr: string; open: readon
       from: { template: 'forwarding/firewalld-nodes.xml.hbs', data: { rules: open } },
       mode: '0644',
       reloaded: true,
+    },
+    {
+      path: `${firewalldDropIns}/slipway.conf`,
+      from: { template: 'forwarding/firewalld-drop-in.conf.hbs', data: { apply: LET_IN } },
+      mode: '0644',
     },
     ...(node
       ? [

@@ -8,6 +8,7 @@ import {
   hasFirewall,
   keepsOut,
   LET_IN,
+  overlaySource,
 } from '../components/forwarding.ts';
 import { isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -43,9 +44,10 @@ export const everyAdmission: Phase<Context> = {
 /** Whether one of the hosts that join is in no network that the observer admits. */
 export function isFromElsewhere(context: Context): boolean {
   const facts = context.observer === undefined ? undefined : context.facts[context.observer];
-  return (
-    facts !== undefined && plannedHosts(context).some((host) => host.privateAddress !== undefined && keepsOut(facts, host.privateAddress))
-  );
+  if (facts === undefined) return false;
+  return plannedHosts(context)
+    .flatMap((host) => [host.privateAddress, overlaySource(context.cluster, host, context.facts[host.name])])
+    .some((address) => address !== undefined && keepsOut(facts, address));
 }
 
 /** Of hosts that have rules of ours. One that is not planned for is told also where its unit is down: nothing else would tell it. */

@@ -4,9 +4,10 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { keptImage } from '../../src/artifacts/catalogue.ts';
 import { quote } from '../../src/base/quote.ts';
-import { LET_IN } from '../../src/components/forwarding.ts';
+import { BOOT_UNIT_FILE, LET_IN } from '../../src/components/forwarding.ts';
 import { KUBECTL } from '../../src/components/topology.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
+import { requireRecord } from '../../src/lab/record.ts';
 import { difference, FINGERPRINT } from './fingerprint.ts';
 import { well } from './installed-lab.ts';
 import { testLab, type TestLab } from './lab.ts';
@@ -50,6 +51,33 @@ until [ -z "$(systemctl show -P Job kube-proxy)" ]; do sleep 0.2; done
 iptables -w -X CANARY 2>/dev/null || [ "$(systemctl show -P InvocationID kube-proxy)" != "$was" ]
 systemctl start slipway-forwarding`;
 
+/** Settings of each kind that exist only at runtime, and a permanent one that is removed at runtime. */
+const RUNTIME_ONLY = `set -e
+firewall-cmd -q --add-port=2222/tcp
+firewall-cmd -q --add-rich-rule='rule family=ipv4 source address=192.0.2.1 drop'
+firewall-cmd -q --remove-service=dhcpv6-client
+firewall-cmd -q --zone=trusted --add-source=192.0.2.0/28
+firewall-cmd -q --policy=allow-host-ipv6 --add-port=2223/tcp
+firewall-cmd -q --direct --add-rule ipv4 raw PREROUTING 0 -s 192.0.2.2 -j DROP`;
+const RUNTIME_SETTINGS = `firewall-cmd --list-all; firewall-cmd --zone=trusted --list-sources
+firewall-cmd --policy=allow-host-ipv6 --list-ports; firewall-cmd --direct --get-all-rules`;
+
+/** Leads to the readiness port of CoreDNS. */
+const TO_POD = JSON.stringify({
+  apiVersion: 'v1',
+  kind: 'Service',
+  metadata: { name: 'web', namespace: 'kube-system' },
+  spec: { type: 'NodePort', selector: { 'k8s-app': 'kube-dns' }, ports: [{ port: 8181, nodePort: 30181 }] },
+});
+const HAS_NODE_PORT = 'until iptables -w -t nat -S | grep -q "to-destination.*:8181"; do sleep 0.2; done';
+
+/** Prints the times at which the boot unit ended and the network could start. */
+const BOOT_ORDER = `set -e
+systemctl -q is-active slipway-forwarding-boot
+! journalctl -b | grep 'ordering cycle' || exit 1
+systemctl show -P ActiveEnterTimestampMonotonic slipway-forwarding-boot
+systemctl show -P ActiveEnterTimestampMonotonic network-pre.target`;
+
 /** As of an ingress controller with hostNetwork; the kubelet stands in for it. */
 function toHostNetwork(address: string): string {
   const metadata = { name: 'ingress', labels: { 'kubernetes.io/service-name': 'ingress' } };
@@ -79,16 +107,19 @@ export function firewallTests(name: string, release: string, roles: Readonly<Rec
   const rules = async (): Promise<Record<string, string>> =>
     Object.fromEntries(await Promise.all(hosts.map(async (host) => [host, await lab.on(host, FIREWALLS[host]!.rules)])));
   const addressOf = (host: string): Promise<string> => lab.on(host, 'hostname -I | cut -d " " -f 1');
-  const call = async (host: string, port: number): Promise<unknown> =>
-    execa('bash', ['-c', `exec 3<>/dev/tcp/${await addressOf(host)}/${port}`], { timeout: 20_000 });
+  const call = async (host: string, port: number, timeout = 20_000): Promise<unknown> =>
+    execa('bash', ['-c', `exec 3<>/dev/tcp/${await addressOf(host)}/${port}`], { timeout });
   const create = (objects: string): Promise<string> => lab.on('cp-1', `printf %s ${quote(objects)} | ${KUBECTL} apply -f -`);
   let before: Record<string, string>;
+  let runtime: string;
   let found: Record<string, string>;
   beforeAll(async () => {
     lab = await testLab(name, { hosts: 3, flags: ['--release', release] });
     const file = join(lab.directory, 'cluster.yaml');
     await writeFile(file, withRoles(await readFile(file, 'utf8'), roles));
     await Promise.all(hosts.map((host) => lab.on(host, FIREWALLS[host]!.set)));
+    await lab.on('w-1', RUNTIME_ONLY);
+    runtime = await lab.on('w-1', RUNTIME_SETTINGS);
     before = await rules();
     found = await lab.everywhere(FIREWALLED);
   });
@@ -103,10 +134,43 @@ export function firewallTests(name: string, release: string, roles: Readonly<Rec
     expect(await lab.on('cp-1', 'ufw status')).toContain('Status: active');
   });
 
+  test('keep the runtime-only settings of firewalld', async () => {
+    expect(await lab.on('w-1', 'firewall-cmd --get-policies')).toContain('slipway-nodes');
+    expect(await lab.on('w-1', RUNTIME_SETTINGS)).toBe(runtime);
+  });
+
   test('let a NodePort lead to what listens in another node’s own network', async () => {
     await create(toHostNetwork(await addressOf('cp-1')));
     await lab.on('w-2', 'until iptables -w -t nat -S | grep -q "to-destination.*:10250"; do sleep 0.2; done');
     await call('w-2', 30250);
+  });
+
+  test('block NodePorts from other networks, except those in allowFrom', async () => {
+    await create(TO_POD);
+    await lab.everywhere(HAS_NODE_PORT);
+    const file = join(lab.directory, 'cluster.yaml');
+    const text = await readFile(file, 'utf8');
+    const callAll = async (timeout?: number): Promise<string[]> =>
+      (await Promise.allSettled(hosts.map((host) => call(host, 30181, timeout)))).map(({ status }) => status);
+    expect(await callAll()).toEqual(hosts.map(() => 'fulfilled'));
+
+    // This machine is now outside the node networks.
+    const nodeCidrs = `nodeCidrs: [${(await Promise.all(hosts.map(addressOf))).map((address) => `${address}/32`).join(', ')}]`;
+    await writeFile(file, `${text}  network: { ${nodeCidrs} }\n`);
+    await lab.ok('apply', '--yes');
+    // The reload of firewalld may have flushed kube-proxy's rules.
+    await lab.everywhere(HAS_NODE_PORT);
+    expect(await callAll(3000)).toEqual(hosts.map(() => 'rejected'));
+
+    // A node of an earlier release has another script and no boot unit.
+    await lab.on('w-2', `rm ${BOOT_UNIT_FILE}; echo >>${LET_IN}`);
+    const { exitCode, stderr } = await lab.slipway('apply', '--yes');
+    expect([exitCode, stderr]).toEqual([5, expect.stringMatching(/(?=[^]*NODE_PORTS_IN_USE)(?=[^]*kube-system\/web: 30181)/)]);
+
+    const { gateway } = await requireRecord(lab.name);
+    await writeFile(file, `${text}  network: { ${nodeCidrs}, nodePorts: { allowFrom: [${gateway}/32] } }\n`);
+    await lab.ok('apply', '--yes');
+    expect(await callAll()).toEqual(hosts.map(() => 'fulfilled'));
   });
 
   test('let it through after they were reloaded and restarted', async () => {
@@ -133,9 +197,15 @@ export function firewallTests(name: string, release: string, roles: Readonly<Rec
     await Promise.all(hosts.map((host) => powerOff({ name: lab.name, host })));
     await Promise.all(hosts.map((host) => powerOn({ name: lab.name, host })));
     await well(lab);
+    for (const times of Object.values(await lab.everywhere(BOOT_ORDER))) {
+      const [rulesAdded, networkStarts] = times.split('\n').map(Number);
+      expect(rulesAdded).toBeLessThanOrEqual(networkStarts!);
+    }
   });
 
   test('have their own rules, and only these, after a reset', async () => {
+    // The reboot has discarded them.
+    await lab.on('w-1', RUNTIME_ONLY);
     await lab.ok('reset', '--confirm', lab.name);
     const after = await rules();
     const left = await lab.everywhere(FIREWALLED);

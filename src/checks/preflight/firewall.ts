@@ -1,14 +1,12 @@
 import { groupBy } from '../../base/group.ts';
 import { quote } from '../../base/quote.ts';
-import { admitted, hasFirewall } from '../../components/forwarding.ts';
+import { admitted, hasFirewall, overlaySource } from '../../components/forwarding.ts';
 import { IPVS_LINK } from '../../components/kube-proxy.ts';
 import { isNode } from '../../components/topology.ts';
+import { contains } from '../../config/addresses.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { finding, isOurs, list, perHost, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
-
-const RELOAD =
-  'The plan reloads firewalld, which discards rules set without --permanent, including any for SSH: save them first with firewall-cmd --runtime-to-permanent.';
 
 /** Says what we will deal with, so that nobody is surprised by the plan, and refuses what we cannot. */
 export const firewall: PreflightCheck = {
@@ -24,10 +22,11 @@ export const firewall: PreflightCheck = {
       return [
         ...beyondUs(context, host, facts),
         guestsCutOff(context, host, facts),
+        overlayBlocked(context, host, facts),
         active.length > 0
           ? finding('warning', name, {
               what: `${list(active)} ${active.length === 1 ? 'is' : 'are'} active`,
-              hint: `It stays on: the plan adds native rules that allow ${opened(context, host)}, and reset removes them.${found.firewalld ? ` ${RELOAD}` : ''}`,
+              hint: `It stays on: the plan adds native rules that allow ${opened(context, host)}, and reset removes them.`,
             })
           : undefined,
         iptables.forwardPolicy === 'DROP'
@@ -98,6 +97,16 @@ function keptIn({ cluster: { network } }: PreflightContext, host: Host, facts: F
   return finding('warning', host.name, {
     what: `outgoing packets are dropped by default (chain ${found.family} ${found.table} ${found.chain}), and the plan adds no outbound rules`,
     hint: `Allow all outbound traffic to ${network.podCidr} and ${network.serviceCidr}, and the cluster's ports to its hosts; otherwise all pod probes fail.`,
+  });
+}
+
+/** Only a custom network.nodeCidrs can lack the address. */
+function overlayBlocked({ cluster }: PreflightContext, host: Host, facts: Facts): PreflightFinding | undefined {
+  const source = overlaySource(cluster, host, facts);
+  if (source === undefined || cluster.network.nodeCidrs.some((network) => contains(network, source))) return undefined;
+  return finding('error', host.name, {
+    what: `it sends pod traffic from ${source} (${host.interface!}), which is not in network.nodeCidrs, so the other nodes would drop it`,
+    hint: `Add ${source}/32 to network.nodeCidrs.`,
   });
 }
 

@@ -1,5 +1,5 @@
 import { groupBy } from '../../base/group.ts';
-import { hasFirewall, keepsOut } from '../../components/forwarding.ts';
+import { hasFirewall, keepsOut, overlayPort } from '../../components/forwarding.ts';
 import { fold, type Bundle } from '../network/fold.ts';
 import type { Need } from '../network/measured.ts';
 import type { Facts } from '../../facts/facts.ts';
@@ -15,7 +15,9 @@ export const reachability: PreflightCheck = {
     /** By a firewall that has not been told of the caller: until then it is no wonder that nothing arrives. */
     const isUnadmitted = ({ from, to, port }: Need): boolean => {
       const facts = hosts[to];
-      return facts !== undefined && hasFirewall(facts) && (!isOurs(facts) || keepsOut(facts, addresses.get(from)!, port));
+      if (facts === undefined) return false;
+      if (!isOurs(facts)) return hasFirewall(facts);
+      return (hasFirewall(facts) || port === overlayPort(cluster)) && keepsOut(facts, addresses.get(from)!, port);
     };
     const closed = network.passages.filter(({ state }) => state === 'blocked');
     const isExcused = (passage: (typeof closed)[number]): boolean => passage.why !== FORBIDDEN && isUnadmitted(passage);

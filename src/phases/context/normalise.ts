@@ -1,3 +1,4 @@
+import { overlaySource } from '../../components/forwarding.ts';
 import { API_PORT, controlPlanes, isOfPodNetwork } from '../../components/topology.ts';
 import { contains, has, isIPv4, networkOf, parseAddress, parseNetwork, rangeOf } from '../../config/addresses.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
@@ -42,7 +43,7 @@ export function normalise(cluster: Cluster, facts: Readonly<Record<string, Facts
   });
   const derived =
     cluster.network.nodeCidrs.length > 0 ? undefined : networksOf(hosts, settled, admittedBefore({ ...cluster, hosts }, settled));
-  const nodeCidrs = derived?.nodeCidrs ?? cluster.network.nodeCidrs;
+  const nodeCidrs = derived ? withOverlaySources(derived.nodeCidrs, { ...cluster, hosts }, settled) : cluster.network.nodeCidrs;
   return {
     cluster: { ...cluster, hosts, network: { ...cluster.network, nodeCidrs } },
     facts: settled,
@@ -80,6 +81,13 @@ function networksOf(
       .filter(({ network, own }) => !networks.has(network) && alone.has(`${own}/32`))
       .map(({ host, network }) => ({ host, network })),
   };
+}
+
+/** Nodes accept overlay packets only from these networks, so they must include a node that sends from a second interface. */
+function withOverlaySources(networks: readonly string[], cluster: Cluster, facts: Readonly<Record<string, Facts>>): string[] {
+  const sources = cluster.hosts.flatMap((host) => overlaySource(cluster, host, facts[host.name]) ?? []);
+  const missing = sources.filter((address) => !networks.some((network) => contains(network, address)));
+  return [...networks, ...new Set(missing.map((address) => `${address}/32`))].sort();
 }
 
 function counts(cidr: string): boolean {

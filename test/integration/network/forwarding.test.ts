@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { makePlan } from '../../../src/engine/plan.ts';
-import { OPENED_PORTS } from '../../../src/components/forwarding.ts';
+import { LET_IN, NODE_NETWORKS, OPENED_PORTS } from '../../../src/components/forwarding.ts';
 import { forwarding } from '../../../src/phases/forwarding.ts';
 import { contextOf, only } from '../../unit/phases/context.ts';
 
@@ -58,20 +58,31 @@ afterAll(async () => {
   for (const holder of Object.values(holders)) holder.kill();
   await rm(directory, { recursive: true, force: true });
 });
-beforeEach(() => inside('node', 'nft flush ruleset; rm -rf "$1/lib"; mkdir "$1/lib"', directory));
+beforeEach(() => inside('node', 'nft flush ruleset; rm -rf "$1/lib"; mkdir "$1/lib"; : >"$1/ports"', directory));
 
 async function inside(name: Name | 'node', script: string, ...words: string[]): Promise<string> {
   const { stdout } = await execa('nsenter', ['--net', '--target', String(holders[name]!.pid), 'sh', '-ec', script, 'sh', ...words]);
   return stdout;
 }
 
+interface ApplyOptions {
+  before?: 0 | 1;
+  mode?: string;
+  /** More lines of the cluster file. */
+  spec?: string;
+}
+
 /** Runs what a worker has in such a cluster, on a host where forwarding was on or off before. */
-async function apply(network: string, { before = 0, mode = '' }: { before?: 0 | 1; mode?: string } = {}): Promise<void> {
-  const context = contextOf(`  network: { ${network} }`);
+async function apply(network: string, { before = 0, mode = '', spec = '' }: ApplyOptions = {}): Promise<void> {
+  const context = contextOf(`  network: { ${network} }\n${spec}`);
   const actions = makePlan(only(forwarding), context, context.states).steps.flatMap(({ host, action }) => (host === 'w-1' ? [action] : []));
-  const action = actions.find((one) => one.kind === 'file' && one.path.endsWith('/apply'));
-  const text = action?.kind === 'file' && 'text' in action.content ? action.content.text : '';
-  await writeFile(join(directory, 'apply'), text.replace(OPENED_PORTS, join(directory, 'ports')));
+  const textOf = (path: string): string => {
+    const action = actions.find((one) => one.kind === 'file' && one.path === path);
+    return action?.kind === 'file' && 'text' in action.content ? action.content.text : '';
+  };
+  await writeFile(join(directory, 'nodes'), textOf(NODE_NETWORKS));
+  const script = textOf(LET_IN).replace(OPENED_PORTS, join(directory, 'ports')).replace(NODE_NETWORKS, join(directory, 'nodes'));
+  await writeFile(join(directory, 'apply'), script);
   await inside(
     'node',
     `exec unshare --mount sh -ec 'mount --bind "$2/lib" /var/lib; mkdir -p /var/lib/slipway/before; echo "$1" >/var/lib/slipway/before/sysctls
@@ -96,7 +107,7 @@ async function reaches(
 
 const admit = (address: string): Promise<void> => writeFile(join(directory, 'ports'), `${address}/32 tcp 2379\n`);
 
-const rules = (): Promise<string> => inside('node', 'iptables -w -S');
+const rules = (): Promise<string> => inside('node', 'iptables -w -S; iptables -w -t mangle -S');
 
 describe('a host that drops what it does not know', () => {
   test.each(['flannel: { backend: vxlan }', 'flannel: { backend: host-gw }', 'forwarding: accept'])(
@@ -291,6 +302,142 @@ ${rule === undefined ? '' : `nft 'add rule inet mine forward ${rule}'`}`,
     await apply('');
     expect(await inside('node', 'nft -a list table inet mine')).toBe(applied);
   });
+});
+
+/** Whether a UDP packet to this address and port is delivered in `to`. Nothing listens, so the kernel counts it under NoPorts. */
+async function delivers(from: Name, to: Name | 'node', target: string): Promise<boolean> {
+  const count = (): Promise<string> => inside(to, "grep '^Udp:' /proc/net/snmp");
+  const before = await count();
+  // A veth pair delivers the packet before the write returns.
+  await inside(from, 'bash -c "echo >/dev/udp/$1"', target.replace(':', '/'));
+  return (await count()) !== before;
+}
+
+// `lan` is in the node network, and `office` is not.
+describe('the overlay port', () => {
+  test.each([
+    ['vxlan', 8472],
+    ['udp', 8285],
+  ])('of %s accepts only the node networks, even if the firewall accepts everything', async (backend, port) => {
+    await inside('node', 'iptables -w -I INPUT -j ACCEPT');
+    await apply(`flannel: { backend: ${backend} }`);
+    expect(await delivers('lan', 'node', `10.0.0.11:${port}`)).toBe(true);
+    expect(await delivers('office', 'node', `10.0.0.11:${port}`)).toBe(false);
+    expect(await delivers('office', 'node', `10.0.0.11:${port + 1}`)).toBe(true);
+  });
+
+  test('of wireguard is not restricted', async () => {
+    await apply('flannel: { backend: wireguard }');
+    expect(await delivers('office', 'node', '10.0.0.11:51820')).toBe(true);
+  });
+
+  test('follows the node networks', async () => {
+    await apply('nodeCidrs: [10.0.0.0/24, 192.168.7.0/24]');
+    expect(await delivers('office', 'node', '10.0.0.11:8472')).toBe(true);
+    await apply('');
+    expect(await delivers('office', 'node', '10.0.0.11:8472')).toBe(false);
+  });
+
+  test('is closed to pods on every node, but pods may use it among themselves', async () => {
+    await apply('');
+    expect(await delivers('pod', 'node', '10.0.0.11:8472')).toBe(false);
+    expect(await delivers('pod', 'lan', '10.0.0.99:8472')).toBe(false);
+    expect(await delivers('pod', 'lan', '10.0.0.99:8473')).toBe(true);
+    expect(await delivers('pod', 'far', '10.244.2.5:8472')).toBe(true);
+  });
+});
+
+describe('a NodePort', () => {
+  const DROPS_INPUT = 'iptables -w -P INPUT DROP; iptables -w -P FORWARD DROP';
+  const NFT_DROPS = `nft 'table inet mine { chain input { type filter hook input priority 0; policy drop; }
+chain forward { type filter hook forward priority 0; policy drop; }; }'`;
+  const publish = (port: number, to: string): Promise<string> =>
+    inside('node', `iptables -w -t nat -A PREROUTING -p udp --dport ${port} -j DNAT --to-destination ${to}:80`);
+  /** Who of a node and an outside client reaches the pod. */
+  async function reachedBy(port = 30080): Promise<Name[]> {
+    const found: Name[] = [];
+    for (const from of ['lan', 'office'] as const) if (await delivers(from, 'pod', `10.0.0.11:${port}`)) found.push(from);
+    return found;
+  }
+  beforeEach(() => publish(30080, neighbours.pod.address));
+
+  test.each([
+    ['no firewall', ':', '', ['lan', 'office']],
+    ['no firewall', ':', 'allowFrom: []', ['lan']],
+    ['iptables', DROPS_INPUT, '', ['lan']],
+    ['iptables', DROPS_INPUT, 'allowFrom: [192.168.7.0/24]', ['lan', 'office']],
+    ['iptables', DROPS_INPUT, 'allowFrom: [0.0.0.0/0]', ['lan', 'office']],
+    ['nftables', NFT_DROPS, '', ['lan']],
+    ['nftables', NFT_DROPS, 'allowFrom: [192.168.7.99/32]', ['lan', 'office']],
+  ])('is restricted as configured with %s (%#)', async (_, firewall, nodePorts, expected) => {
+    await inside('node', firewall);
+    await apply(`nodePorts: { ${nodePorts} }`);
+    expect(await reachedBy()).toEqual(expected);
+  });
+
+  test('stays open to pods', async () => {
+    await apply('nodePorts: { allowFrom: [] }');
+    expect(await delivers('far', 'pod', '10.0.0.11:30080')).toBe(true);
+  });
+
+  test('is restricted in the configured range only', async () => {
+    await publish(20080, neighbours.pod.address);
+    const spec = '  components: { kube-apiserver: { args: { service-node-port-range: 20000+100 } } }';
+    await apply('nodePorts: { allowFrom: [] }', { spec });
+    expect([await reachedBy(20080), await reachedBy(30080)]).toEqual([['lan'], ['lan', 'office']]);
+  });
+
+  test('is restricted when nftables rules lead to a hostNetwork pod, on this node or another', async () => {
+    await inside(
+      'node',
+      `nft 'table ip kube-proxy { chain services { type nat hook prerouting priority dstnat
+udp dport 30081 meta mark set 0x4000 dnat to 10.0.0.99:80; udp dport 30082 dnat to 10.0.0.11:80; }; }'`,
+    );
+    const reached = async (): Promise<boolean[]> => [
+      await delivers('office', 'lan', '10.0.0.11:30081'),
+      await delivers('office', 'node', '10.0.0.11:30082'),
+    ];
+    await apply('');
+    expect(await reached()).toEqual([true, true]);
+    await apply('nodePorts: { allowFrom: [] }');
+    expect(await reached()).toEqual([false, false]);
+  });
+
+  test('rule does not affect published Docker ports or host daemons in the range', async () => {
+    await publish(30090, neighbours.lan.address);
+    await apply('nodePorts: { allowFrom: [] }');
+    expect(await delivers('office', 'lan', '10.0.0.11:30090')).toBe(true);
+    expect(await delivers('office', 'node', '10.0.0.11:30091')).toBe(true);
+  });
+
+  test('and the overlay port are closed, and routing is off, after the boot pass alone', async () => {
+    await apply('nodePorts: { allowFrom: [] }', { mode: '--boot' });
+    expect(await reachedBy()).toEqual(['lan']);
+    expect(await delivers('office', 'node', '10.0.0.11:8472')).toBe(false);
+    expect(await delivers('office', 'lan', '10.0.0.99:80')).toBe(false);
+  });
+});
+
+test('the jumps of kube-router stay first', async () => {
+  await admit('10.0.0.12');
+  await inside('node', 'iptables -w -P INPUT DROP');
+  await apply('');
+  await inside(
+    'node',
+    'for c in INPUT FORWARD; do iptables -w -N KUBE-ROUTER-$c; iptables -w -I $c -m comment --comment "kube-router netpol" -j KUBE-ROUTER-$c; done',
+  );
+  const synced = await rules();
+  await apply('');
+  expect(await rules()).toBe(synced);
+});
+
+test.each(['iptables', 'ipvs'])('a second run rewrites no mangle rule in %s mode', async (mode) => {
+  const network = `proxy: { mode: ${mode} }, nodePorts: { allowFrom: [192.168.7.99/32] }`;
+  const withHandles = (): Promise<string> => inside('node', 'nft -a -s list table ip mangle');
+  await apply(network);
+  const applied = await withHandles();
+  await apply(network);
+  expect(await withHandles()).toBe(applied);
 });
 
 test('a second run changes nothing, and removal leaves nothing', async () => {

@@ -56,7 +56,7 @@ test('those of a pod that ends while they are written are taken back', () => {
 test('a failure for one pod is told, and stops neither the watcher nor the next pod', () => {
   expect(look({ plugin: '[ "$CNI_CONTAINERID" != aaa ] || { echo no memory; exit 1; }' })).toEqual({
     status: 0,
-    stderr: 'portmap ADD has failed for the pod aaa: no memory\n',
+    stderr: 'portmap ADD failed for pod aaa: no memory\n',
     calls: ['ADD aaa', 'ADD bbb'],
   });
 });

@@ -129,7 +129,7 @@ alias cat=/bin/cat grep=/bin/grep sed=/bin/sed tr=/usr/bin/tr sha256sum=/usr/bin
   test('does not reload a firewalld that has no files of ours', async () => {
     const calls = await told();
     expect(calls).toContain('systemctl is-active --quiet firewalld.service');
-    expect(calls).not.toContain('--reload');
+    expect(calls).not.toContain('firewall-cmd');
   });
 
   test('does not take a missing iptables for flushed rules', async () => {

@@ -5,7 +5,7 @@ import { remove } from '../../../playbooks/remove.ts';
 import { join } from '../../../playbooks/join.ts';
 import { API_ENDPOINT_UNIT } from '../../../src/components/api-endpoint.ts';
 import { HAS_SERVED } from '../../../src/components/etcd.ts';
-import { FORWARDING_UNIT, LET_IN } from '../../../src/components/forwarding.ts';
+import { FORWARDING_UNIT, LET_IN, NODE_NETWORKS } from '../../../src/components/forwarding.ts';
 import { BIN } from '../../../src/components/topology.ts';
 import { makePlan, wantedDigest } from '../../../src/engine/plan.ts';
 import { emptyState, type UnitState } from '../../../src/engine/state.ts';
@@ -479,7 +479,7 @@ describe('the firewalls of the others', () => {
     const steps = plan(join, running(controlPlanes(['cp-1', 'w-1'], { limit: ['w-2'] })));
     const needsOf = (id: string) => steps.find((step) => step.id === id)!.needs;
     expect(needsOf('cp-1/etcd/add-w-2')).toEqual(expect.arrayContaining(['cp-1/forwarding/admission', 'w-1/forwarding/admission']));
-    expect(needsOf('w-1/forwarding/admission')).toEqual([ports('w-1')]);
+    expect(needsOf('w-1/forwarding/admission')).toEqual([ports('w-1'), `w-1/forwarding/file${NODE_NETWORKS}`]);
   });
 
   test('are left to the rest of the work where our rules are lost', () => {

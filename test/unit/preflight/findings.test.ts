@@ -384,6 +384,13 @@ const situations: Readonly<Record<string, Situation>> = {
     limit: ['w-1'],
   },
   'a firewall in the tables of iptables-legacy': { facts: { 'w-1': firewall({ legacyDrops: true }) } },
+  'pod traffic from an address outside the node networks': {
+    cluster: {
+      ...network({ nodeCidrs: ['10.0.0.0/24'] }),
+      hosts: clusterOf().hosts.map((host) => (host.name === 'w-1' ? { ...host, interface: 'eth1' } : host)),
+    },
+    facts: { 'w-1': more({ name: 'eth1', addresses: [{ address: '192.168.7.21', prefix: 24 }] }) },
+  },
   'ipvs behind a firewall': {
     cluster: network({ proxy: { mode: 'ipvs' } }),
     facts: { 'w-1': firewall({ dropChains: [dropChain('input')] }) },

@@ -345,7 +345,7 @@ describe('firewall', () => {
     const hint =
       'It stays on: the plan adds native rules that allow 10.0.0.0/24 on 10250/tcp and 8472/udp; pods (10.244.0.0/16) on 10250/tcp, and reset removes them.';
     expect(findings({ facts: { 'w-1': firewall({ firewalld: true }), 'w-2': firewall({ ufw: true, nftablesService: true }) } })).toEqual([
-      `warning firewall [w-1] firewalld is active -> ${hint} The plan reloads firewalld, which discards rules set without --permanent, including any for SSH: save them first with firewall-cmd --runtime-to-permanent.`,
+      `warning firewall [w-1] firewalld is active -> ${hint}`,
       `warning firewall [w-2] ufw is active -> ${hint}`,
     ]);
   });

@@ -239,3 +239,10 @@ describe('interfaces', () => {
     expect(normalise(alone, { 'cp-1': { ...own, routesTo: {} } }).cluster.hosts[0]!.interface).toBe('eth0');
   });
 });
+
+test('the default node networks include the second interface from which a node sends pod traffic', () => {
+  const second = { name: 'eth1', mac: '', mtu: 1500, up: true, addresses: [{ address: '192.168.7.21', prefix: 24 }] };
+  const own = { ...facts['w-1'], interfaces: [...facts['w-1'].interfaces, second] };
+  const { nodeCidrs } = normalise(cluster({}, { interface: 'eth1' }), { ...facts, 'w-1': own }).cluster.network;
+  expect(nodeCidrs).toEqual(['10.0.0.0/24', '192.168.7.21/32']);
+});

@@ -34,3 +34,15 @@ test('a limited run need not tell a host that has nothing yet', () => {
 test('a host that may not send is not helped by that', () => {
   expect(errors('Operation not permitted', drops)).toHaveLength(1);
 });
+
+test('an installed node without a firewall blocks the overlay port until its node networks are updated', () => {
+  const passage = { ...blocked('nothing arrives').passages[0]!, protocol: 'udp' as const, port: 8472, by: 'flanneld' };
+  const found = (run: { limit?: string[] }): string[] =>
+    findings({
+      network: { passages: [passage], sizes: [], silent: {} },
+      facts: { 'cp-1': (facts) => ours({ ...facts, firewall: { ...facts.firewall, admitted: [{ cidr: '10.0.0.11/32', port: 8472 }] } }) },
+      ...run,
+    }).filter((line) => line.startsWith('error reachability'));
+  expect(found({})).toEqual([]);
+  expect(found({ limit: ['w-1'] })).toEqual([expect.stringContaining('does not allow the new hosts yet')]);
+});
