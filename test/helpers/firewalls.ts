@@ -25,7 +25,7 @@ const FIREWALLS: Readonly<Record<string, { set: string; reload: string; rules: s
   'w-1': {
     set: `${APT} firewalld >/dev/null && systemctl is-active firewalld`,
     reload: 'firewall-cmd -q --reload; systemctl restart firewalld',
-    rules: "firewall-cmd --list-all; { firewall-cmd --get-policies; firewall-cmd --get-zones; } | tr ' ' '\\n'",
+    rules: "firewall-cmd --zone=public --list-all; { firewall-cmd --get-policies; firewall-cmd --get-zones; } | tr ' ' '\\n'",
   },
   'w-2': {
     set: `${APT} nftables >/dev/null\n${helperScript('nftables')}`,
@@ -59,7 +59,7 @@ firewall-cmd -q --remove-service=dhcpv6-client
 firewall-cmd -q --zone=trusted --add-source=192.0.2.0/28
 firewall-cmd -q --policy=allow-host-ipv6 --add-port=2223/tcp
 firewall-cmd -q --direct --add-rule ipv4 raw PREROUTING 0 -s 192.0.2.2 -j DROP`;
-const RUNTIME_SETTINGS = `firewall-cmd --list-all; firewall-cmd --zone=trusted --list-sources
+const RUNTIME_SETTINGS = `firewall-cmd --zone=public --list-all; firewall-cmd --zone=trusted --list-sources
 firewall-cmd --policy=allow-host-ipv6 --list-ports; firewall-cmd --direct --get-all-rules`;
 
 /** Leads to the readiness port of CoreDNS. */
