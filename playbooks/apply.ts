@@ -32,6 +32,7 @@ import { warnOfKeptData } from '../src/verbs/guards/kept-data.ts';
 import { refuseWithoutFounders, warnOfSilentApi, warnOfSkipped, warnOfUnlabelled } from '../src/verbs/guards/left-out.ts';
 import { lockFits } from '../src/verbs/guards/lock.ts';
 import { warnOfNewPolicies } from '../src/verbs/guards/new-policies.ts';
+import { refuseClosingNodePorts } from '../src/verbs/guards/node-ports.ts';
 import { preflight } from '../src/verbs/guards/preflight.ts';
 import {
   refuseAddingBesideDown,
@@ -90,6 +91,7 @@ export const apply: Playbook<Context, OpenCluster> = {
     refuseSecondLearner,
     refuseAddingBesideDown,
     refuseWithoutFounders,
+    refuseClosingNodePorts,
   ],
   verification: everythingWorks,
 };
