@@ -145,22 +145,26 @@ export const interfaceName = text((v) => {
   return undefined;
 });
 
-export const cidr = text(
-  (v) => {
-    if (isIPv6(v.split('/')[0]!)) return { complaint: 'is an IPv6 network, and Slipway builds IPv4 clusters only' };
-    if (isIPv4(v)) return { complaint: 'has no prefix length', suggestion: `such as ${v}/24` };
-    if (v.includes(',')) return { complaint: 'is more than one network; dual-stack clusters are not supported' };
-    if (parseNetwork(v) === undefined) return { complaint: 'is not an IPv4 network', suggestion: 'address/prefix, such as 10.244.0.0/16' };
-    const network = networkOf(v);
-    if (network !== v) return { complaint: 'has host bits set', suggestion: network };
-    const range = rangeOf(v.split('/')[0]!);
-    if (range === 'loopback' || range === 'multicast' || range === 'linkLocal' || range === 'unspecified' || range === 'broadcast') {
-      return { complaint: `is in a reserved range (${range === 'linkLocal' ? 'link-local' : range})` };
-    }
-    return undefined;
-  },
-  { pattern: '^[0-9]{1,3}(\\.[0-9]{1,3}){3}/[0-9]{1,2}$' },
-);
+const CIDR = { pattern: '^[0-9]{1,3}(\\.[0-9]{1,3}){3}/[0-9]{1,2}$' };
+
+const checkCidr: Parameters<typeof text>[0] = (v) => {
+  if (isIPv6(v.split('/')[0]!)) return { complaint: 'is an IPv6 network, and Slipway builds IPv4 clusters only' };
+  if (isIPv4(v)) return { complaint: 'has no prefix length', suggestion: `such as ${v}/24` };
+  if (v.includes(',')) return { complaint: 'is more than one network; dual-stack clusters are not supported' };
+  if (parseNetwork(v) === undefined) return { complaint: 'is not an IPv4 network', suggestion: 'address/prefix, such as 10.244.0.0/16' };
+  const network = networkOf(v);
+  if (network !== v) return { complaint: 'has host bits set', suggestion: network };
+  const range = rangeOf(v.split('/')[0]!);
+  if (range === 'loopback' || range === 'multicast' || range === 'linkLocal' || range === 'unspecified' || range === 'broadcast') {
+    return { complaint: `is in a reserved range (${range === 'linkLocal' ? 'link-local' : range})` };
+  }
+  return undefined;
+};
+
+export const cidr = text(checkCidr, CIDR);
+
+/** A network of clients, which may be 0.0.0.0/0. */
+export const sourceCidr = text((v) => (v === '0.0.0.0/0' ? undefined : checkCidr(v)), CIDR);
 
 export const domain = text((v) => complain(syntax.domainComplaint(v), nearestName(v, syntax.domainComplaint)), {
   pattern: '^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$',

@@ -158,7 +158,7 @@ const network = z.strictObject({
   nodePorts: z
     .strictObject({
       allowFrom: z
-        .array(fields.cidr)
+        .array(fields.sourceCidr)
         .optional()
         .describe(
           'Networks that may connect to NodePorts, besides the nodes and pods. Default: none on a host with an active firewall, all on other hosts.',

@@ -22,7 +22,7 @@ import { admissionStep, unitStep } from './steps/step-ids.ts';
 
 export const admission: Phase<Context> = {
   id: 'admission',
-  title: 'Admission',
+  title: 'Firewall allow-lists',
   summary: 'Updates the firewall allow-lists of the hosts before a new host connects.',
   plan: (context) => [...firstAdmissions(context), ...admissions(context, plannedHosts(context))],
 };
