@@ -27,6 +27,7 @@ import { saveEtcd } from '../src/phases/upgrade/save-etcd.ts';
 import { userManifests } from '../src/phases/user-manifests.ts';
 import { checkBundle } from '../src/verbs/guards/bundle.ts';
 import { refuseChanges, refuseOtherChanges } from '../src/verbs/guards/changes.ts';
+import { refuseMissingFlagFiles } from '../src/verbs/guards/flag-files.ts';
 import { refuseImpostors } from '../src/verbs/guards/impostors.ts';
 import { warnOfKeptData } from '../src/verbs/guards/kept-data.ts';
 import { refuseWithoutFounders, warnOfSilentApi, warnOfSkipped, warnOfUnlabelled } from '../src/verbs/guards/left-out.ts';
@@ -92,6 +93,7 @@ export const apply: Playbook<Context, OpenCluster> = {
     refuseAddingBesideDown,
     refuseWithoutFounders,
     refuseClosingNodePorts,
+    refuseMissingFlagFiles,
   ],
   verification: everythingWorks,
 };

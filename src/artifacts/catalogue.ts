@@ -31,7 +31,7 @@ type Others = Omit<ComponentVersions, 'kubernetes' | 'kubelet'>;
  */
 const common: Others = {
   etcd: '3.6.18',
-  containerd: '2.4.3',
+  containerd: '2.4.4',
   runc: '1.5.4',
   cniPlugins: '1.9.1',
   flannel: '0.28.11',

@@ -287,7 +287,7 @@ const spec = z.strictObject({
         )
         .optional()
         .describe(
-          'Versions to install instead of the defaults, such as { containerd: 2.4.4 }. Each must be in the range that Slipway supports.',
+          'Versions to install instead of the defaults, such as { containerd: 2.3.9 }. Each must be in the range that Slipway supports.',
         ),
       verifySignatures: z
         .boolean()

@@ -8,7 +8,7 @@ import { etcdMembers, isEtcdMember } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { wantedDigest } from '../engine/plan.ts';
-import { stepId, waiting, type Desired, type FileAction, type ScriptAction, type StepId } from '../engine/step.ts';
+import { deleting, stepId, waiting, type Desired, type FileAction, type ScriptAction, type StepId } from '../engine/step.ts';
 import { plannedHosts, stateOf, wasRead, type Context } from './context/context.ts';
 import { install, type Installation } from './steps/install.ts';
 import { untilDone } from './steps/manifests.ts';
@@ -166,6 +166,7 @@ const forgetMembership = (host: Host): Desired => ({
   id: forgetStep(host),
   host: host.name,
   summary: 'delete its etcd data: the member was removed from etcd',
+  ...deleting([{ what: 'the etcd data of a removed member', host: host.name }]),
   action: {
     kind: 'script',
     script: `systemctl stop etcd.service

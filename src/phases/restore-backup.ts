@@ -11,7 +11,7 @@ import { controlPlanes, etcdMembers, isEtcdMember, isNode } from '../components/
 import type { Host } from '../config/cluster.ts';
 import type { Emit } from '../engine/events.ts';
 import type { Phase } from '../engine/phase.ts';
-import { OPERATOR, stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
+import { deleting, OPERATOR, stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
 import {
   begunSize,
   END_RESTORE,
@@ -285,6 +285,7 @@ export const discardKept: Phase<Context> = {
           id: stepId(host.name, 'restore', 'discard'),
           host: host.name,
           summary: `delete ${paths.join(', ')}`,
+          ...deleting(keptData(context, host).length === 0 ? [] : [{ what: 'the etcd data from before the restore', host: host.name }]),
           action: { kind: 'script', script: sh`rm -rf ${paths}` },
         },
       ];

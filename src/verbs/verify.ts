@@ -3,7 +3,7 @@ import { componentVersions, type ComponentVersions } from '../artifacts/catalogu
 import { API_VERSION } from '../base/api-version.ts';
 import { SlipwayError, SlipwayErrors } from '../base/errors.ts';
 import { checkCode } from '../checks/check.ts';
-import { glance, quickVerify, verify as everyCheck, type Answer, type VerifyOptions } from '../checks/verify/index.ts';
+import { blockersBehind, glance, quickVerify, verify as everyCheck, type Answer, type VerifyOptions } from '../checks/verify/index.ts';
 import { COMING_UP, type VerifyContext } from '../checks/verify/verify.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
 import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
@@ -77,16 +77,22 @@ async function answersOf(open: OpenCluster, known: Known, { deep, wait }: Asked)
 }
 
 /**
- * Whether the cluster really works, after a run; `quick`, after an empty plan: what the gathering already told, with no question to any host.
+ * Whether the cluster really works, after a run; `quick`, after an empty plan: what the gathering already told; hosts are asked only about a failure.
  *
  * @throws SlipwayErrors VERIFY_FAILED with one error for each check that fails.
  */
 export async function verifyCluster(open: OpenCluster, { context, quick }: { context: Context; quick: boolean }): Promise<void> {
   const answers = quick
-    ? quickVerify(verifyContext(open, { context, current: true }))
+    ? await quickAnswers(verifyContext(open, { context, current: true }))
     : await answersOf(open, { context, current: false }, { deep: false });
   const error = verifyError(answers);
   if (error) throw error;
+}
+
+/** An API object that blocks the control plane comes first: it is the cause of the other failures. */
+async function quickAnswers(context: VerifyContext): Promise<Answer[]> {
+  const answers = quickVerify(context);
+  return [...(await blockersBehind(answers, context)), ...answers];
 }
 
 /** Whether a quick verification would pass. Nobody is told. */

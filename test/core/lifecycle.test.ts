@@ -7,7 +7,8 @@ import { difference, FINGERPRINT } from '../helpers/fingerprint.ts';
 import { testLab, WITH_PACKAGES, type TestLab } from '../helpers/lab.ts';
 import { readSecret, storeSecret } from '../helpers/stored-secret.ts';
 
-const DAEMONS = 'etcd kube-apiserver kube-controller-manager kube-scheduler api-endpoint containerd kubelet flanneld kube-proxy kube-router';
+const DAEMONS =
+  'etcd kube-apiserver kube-controller-manager kube-scheduler api-endpoint containerd kubelet flanneld kube-proxy kube-router';
 
 describe('the life cycle of a cluster, from a cluster file', () => {
   let lab: TestLab;
@@ -31,6 +32,7 @@ describe('the life cycle of a cluster, from a cluster file', () => {
   test('apply installs it', async () => {
     await lab.ok('apply', '--yes');
     expect(await nodes()).toEqual(['cp-1 Ready', 'w-1 Ready']);
+    expect(await lab.on('w-1', 'iptables -w -t mangle -S SLIPWAY-GUARD-INPUT')).toContain('--dport 8472 -j SLIPWAY-NODES-ONLY');
   });
 
   test('verify passes, and fails while kube-proxy is stopped', async () => {

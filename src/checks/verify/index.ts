@@ -159,10 +159,18 @@ export async function glance(context: VerifyContext): Promise<Answer[]> {
   const answers = due.map((check) =>
     gathered.includes(check) ? say(check, check.quick!(now), now) : answer(check, { context: now, seen, trial: undefined }),
   );
-  // Only a symptom is worth the second round: on a busy control plane, more kubectl calls at once would make the first one time out.
+  return [...answers, ...(await blockersBehind(answers, context))];
+}
+
+/**
+ * The admission check, if these answers show a stalled control plane or node. Only a symptom is worth the second round: on a busy control plane, more kubectl
+ * calls at once would make the first one time out.
+ */
+export async function blockersBehind(answers: readonly Answer[], context: VerifyContext): Promise<Answer[]> {
+  const now: VerifyContext = { ...context, patience: 0, emit: () => {} };
   const isStalled = answers.some(({ id, ok }) => ok === 'fail' && [controllerManager.id, scheduler.id, nodes.id].includes(id));
-  if (!isStalled || answers.some(({ id, ok }) => id === apiServer.id && ok === 'fail')) return answers;
-  return [...answers, answer(admission, { context: now, seen: await probeHosts(now, [admission]), trial: undefined })];
+  if (!isStalled || answers.some(({ id, ok }) => id === apiServer.id && ok === 'fail')) return [];
+  return [answer(admission, { context: now, seen: await probeHosts(now, [admission]), trial: undefined })];
 }
 
 interface Looked {

@@ -387,7 +387,7 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'certs rotate-ca',
-    arguments: '[authorities...]',
+    arguments: '[ca...]',
     summary: 'rotate all CAs except custom ones, or the named ones (see certs status), or resume a rotation',
     cluster: true,
     documents: ['Run'],
@@ -397,7 +397,7 @@ export const commands: readonly CommandSpec[] = [
   },
   {
     name: 'certs use-ca',
-    arguments: '<authority>',
+    arguments: '<ca>',
     summary: 'use a custom CA for the cluster’s certificates; without --key, they are signed externally',
     cluster: true,
     documents: ['Run'],

@@ -3,7 +3,7 @@ import { several } from '../../base/words.ts';
 import { OPENED_PORTS } from '../../components/forwarding.ts';
 import { OPERATOR, type Step } from '../../engine/step.ts';
 import { fetchStep, shareStep } from '../../phases/steps/step-ids.ts';
-import { reasoned, reasonsAmong } from './plan-reasons.ts';
+import { ownerOf, reasoned, reasonsAmong, versionChange } from './plan-reasons.ts';
 
 /** The kinds of change, in the order in which a plan lists them, and what each counts as. */
 export const KINDS = {
@@ -65,7 +65,10 @@ export function changesOf(steps: readonly Step[]): Change[] {
   const changes = steps.flatMap(describe);
   // Without its files, a host that gets nothing else would not appear in the plan.
   const listed = new Set(changes.map(({ step }) => step.host));
-  const files = steps.filter(({ host, action }) => !listed.has(host) && FILES.includes(action.kind));
+  // A program without a unit, such as crictl, has no restart that would show its new version.
+  const restarted = new Set(changes.map(({ step }) => ownerOf(step)));
+  const isUpdatedTool = (step: Step): boolean => versionChange(step) !== undefined && !restarted.has(ownerOf(step));
+  const files = steps.filter((step) => FILES.includes(step.action.kind) && (!listed.has(step.host) || isUpdatedTool(step)));
   return [
     ...changes,
     ...files.map((step) => change(step.reason === 'missing' || step.action.kind === 'artefact' ? 'create' : 'update', step)),

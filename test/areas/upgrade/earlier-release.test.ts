@@ -23,13 +23,14 @@ describe('a cluster that commit 6b6f7f8f installed and backed up', () => {
   });
   afterAll(() => lab.down());
 
-  test('is brought up to date by apply without restarting a daemon or a pod, and passes verify', async () => {
+  test('is brought up to date by apply without restarting a pod, or a daemon whose version stays, and passes verify', async () => {
     await startServer(lab, 'workload');
     const running = async () => [
-      await lab.everywhere('systemctl show -P MainPID etcd kube-apiserver containerd kubelet flanneld kube-proxy'),
+      await lab.everywhere('systemctl show -P MainPID etcd kube-apiserver kubelet flanneld kube-proxy'),
       await lab.kubectl('get pod workload -o jsonpath={.status.containerStatuses[0].containerID}'),
     ];
     const before = await running();
+    await lab.ok('artifacts', 'lock');
     await lab.ok('apply', '--yes');
     await lab.ok('verify');
     await lab.ok('plan', '--detailed-exitcode');

@@ -63,7 +63,7 @@ ${components}`,
          |     kube-scheduler: { args: { kube_api_qps: 100 } }
          |                               ^
        next: Did you mean kube-api-qps?
-     error /cluster.yaml:10:27: spec.components.containerd.args.loglevel: containerd 2.4.3 has no flag --loglevel [CLUSTER_FILE_INVALID]
+     error /cluster.yaml:10:27: spec.components.containerd.args.loglevel: containerd 2.4.4 has no flag --loglevel [CLUSTER_FILE_INVALID]
          |     containerd: { args: { loglevel: debug } }
          |                           ^
        next: Did you mean log-level?

@@ -67,8 +67,8 @@ async function failedWith(
 }
 
 const SIGNER = 'cluster-signing-kube-apiserver-client';
-/** It reads these files once it leads. */
-const NO_SIGNER = `kube-controller-manager: { args: { ${SIGNER}-cert-file: /no/such.crt, ${SIGNER}-key-file: /no/such.key } }`;
+/** It reads these files once it leads, and finds no certificate in them. */
+const NO_SIGNER = `kube-controller-manager: { args: { ${SIGNER}-cert-file: /etc/issue, ${SIGNER}-key-file: /etc/issue } }`;
 
 describe('a setting with which a daemon calls itself healthy, and does no work', () => {
   let lab: TestLab;
@@ -124,7 +124,7 @@ describe('a setting with which a daemon calls itself healthy, and does no work',
   });
 
   test('is put back where the only controller manager cannot lead', async () => {
-    expect(await failedWith(lab, NO_SIGNER)).toMatch(/\|.*\/no\/such\.crt/);
+    expect(await failedWith(lab, NO_SIGNER)).toMatch(/\|.*\/etc\/issue/);
     expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
     expect(await lab.kubectl('-n kube-system get replicasets -o name')).not.toContain('slipway-gate');
   });
@@ -158,6 +158,6 @@ describe('three controller managers, and a setting with which none can lead', ()
     await lab.kubectl('-n after wait --for=create serviceaccount/default --timeout=120s');
     await lab.ok('apply', '--yes');
     const units = await lab.everywhere('cat /etc/systemd/system/kube-controller-manager.service');
-    expect(Object.values(units).join()).not.toContain('/no/such');
+    expect(Object.values(units).join()).not.toContain('/etc/issue');
   });
 });

@@ -23,7 +23,7 @@ describe('the catalogue', () => {
       'kube-apiserver': kubernetesVersion,
       kubelet: kubernetesVersion,
       etcd: expect.stringMatching(/^3\.[67]\./),
-      containerd: '2.4.3',
+      containerd: '2.4.4',
       'image-coredns': '1.15.0',
     });
     expect(artefacts.map(({ name }) => name)).toEqual(artefacts.map(({ name }) => name).sort());
@@ -94,8 +94,8 @@ describe('spec.artifacts.versions', () => {
   });
 
   test('decides what a cluster fetches and locks', () => {
-    expect(artefactsOf(withVersions('containerd: v2.4.4'), 'amd64')).toContainEqual(
-      expect.objectContaining({ name: 'containerd', version: '2.4.4' }),
+    expect(artefactsOf(withVersions('containerd: v2.3.9'), 'amd64')).toContainEqual(
+      expect.objectContaining({ name: 'containerd', version: '2.3.9' }),
     );
   });
 
@@ -103,7 +103,7 @@ describe('spec.artifacts.versions', () => {
     expect(() => clusterVersions(withVersions('containerd: 1.7.28'))).toThrow(
       expect.objectContaining({
         code: 'ARTIFACT_VERSION_UNKNOWN',
-        hint: 'Use 2.3.x or 2.4.x, or remove spec.artifacts.versions.containerd to get the default, 2.4.3.',
+        hint: 'Use 2.3.x or 2.4.x, or remove spec.artifacts.versions.containerd to get the default, 2.4.4.',
       }),
     );
   });

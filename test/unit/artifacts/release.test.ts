@@ -27,7 +27,7 @@ describe('where upstream publishes', () => {
         'https://dl.k8s.io/release/v1.36.3/bin/linux/arm64/kubelet.sha256',
         'https://github.com/etcd-io/etcd/releases/download/v3.6.18/etcd-v3.6.18-linux-arm64.tar.gz',
         'https://github.com/etcd-io/etcd/releases/download/v3.6.18/SHA256SUMS',
-        'https://github.com/containerd/containerd/releases/download/v2.4.3/containerd-static-2.4.3-linux-arm64.tar.gz',
+        'https://github.com/containerd/containerd/releases/download/v2.4.4/containerd-static-2.4.4-linux-arm64.tar.gz',
         'https://github.com/opencontainers/runc/releases/download/v1.5.4/runc.arm64',
         'https://github.com/containernetworking/plugins/releases/download/v1.9.1/cni-plugins-linux-arm64-v1.9.1.tgz',
         'https://github.com/flannel-io/flannel/releases/download/v0.28.11/flanneld-arm64',
@@ -46,7 +46,7 @@ test('the digest of everything in the catalogue is known, but of what is named h
   const all = kubernetesVersions.flatMap((kubernetesVersion) =>
     (['amd64', 'arm64'] as const).flatMap((arch) => artefactsFor({ kubernetesVersion, arch }).map(digestKey)),
   );
-  const without = ['containerd 2.4.3', 'flanneld 0.28.11', 'kube-router 2.12.1'];
+  const without = ['containerd 2.4.4', 'flanneld 0.28.11', 'kube-router 2.12.1'];
   expect(new Set(all.filter((key) => !(key in digests)))).toEqual(new Set(without.flatMap((what) => [`${what} amd64`, `${what} arm64`])));
   expect(Object.keys(digests).filter((key) => !all.includes(key))).toEqual([]);
   expect(Object.values(digests).filter((digest) => !/^[0-9a-f]{64}$/.test(digest))).toEqual([]);
