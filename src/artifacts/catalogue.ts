@@ -52,7 +52,17 @@ const minors: ReadonlyMap<string, Partial<Others>> = new Map([
 ]);
 
 /** The patches that Slipway proposes and has digests for, in ascending order. */
-export const kubernetesVersions: readonly string[] = ['1.34.4', '1.35.4', '1.35.12', '1.36.1', '1.36.3', '1.36.8', '1.37.2', '1.37.3'];
+export const kubernetesVersions: readonly string[] = [
+  '1.34.4',
+  '1.35.4',
+  '1.35.12',
+  '1.36.1',
+  '1.36.3',
+  '1.36.8',
+  '1.37.2',
+  '1.37.3',
+  '1.37.4',
+];
 
 /**
  * What `spec.artifacts.versions` may choose, as semver ranges. Slipway's units and configuration files are written for these versions.

@@ -51,9 +51,9 @@ export const nodeName = text((v) => complain(syntax.nodeNameComplaint(v), neares
 export const version = text(
   (v) => {
     if (/^v?1\.\d+\.\d+(-(alpha|beta|rc)\.\d+)?$/.test(v)) return undefined;
-    return { complaint: 'is not a full Kubernetes version', suggestion: 'three numbers, such as 1.37.3' };
+    return { complaint: 'is not a full Kubernetes version', suggestion: 'three numbers, such as 1.37.4' };
   },
-  { pattern: '^v?1\\.[0-9]+\\.[0-9]+(-(alpha|beta|rc)\\.[0-9]+)?$', examples: ['1.37.3'] },
+  { pattern: '^v?1\\.[0-9]+\\.[0-9]+(-(alpha|beta|rc)\\.[0-9]+)?$', examples: ['1.37.4'] },
 ).overwrite((v) => v.replace(/^v/, ''));
 
 export const componentVersion = text(

@@ -6,7 +6,7 @@ import { COMPONENT_NAMES } from './component-names.ts';
 import * as fields from './fields.ts';
 
 export const KIND = 'Cluster';
-export const DEFAULT_KUBERNETES_VERSION = '1.37.3';
+export const DEFAULT_KUBERNETES_VERSION = '1.37.4';
 
 export const DEFAULT_CLUSTER_DOMAIN = 'cluster.local';
 /** Where scheduled backups lie when nobody says otherwise. */

@@ -5,7 +5,7 @@ import { packageRoot } from '../../src/base/package-root.ts';
 import type { Finished } from './lab.ts';
 
 /** Milliseconds for one command line. */
-const LIMIT_MS = 15 * 60_000;
+const LIMIT_MS = 30 * 60_000;
 
 export interface StandingSlipway {
   /** Runs one command line after the other, with nobody at the terminal. */

@@ -169,7 +169,7 @@ export const commands: readonly CommandSpec[] = [
       skipUnreachable,
       ...changing,
     ],
-    examples: ['slipway upgrade', 'slipway upgrade --to 1.37.3 --plan', 'slipway upgrade --to 1.37.3 --yes', 'slipway upgrade --rollback'],
+    examples: ['slipway upgrade', 'slipway upgrade --to 1.37.4 --plan', 'slipway upgrade --to 1.37.4 --yes', 'slipway upgrade --rollback'],
     load: async () => (await import('./upgrade.ts')).upgrade,
   },
   {

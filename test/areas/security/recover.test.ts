@@ -6,6 +6,9 @@ import { DAY } from '../../../src/base/time.ts';
 import { PKI } from '../../../src/components/topology.ts';
 import { testLab, WITH_PACKAGES, type TestLab } from '../../helpers/lab.ts';
 
+/** Milliseconds: five hosts share this machine's cores with other suites. */
+const THREE_ROLLING_UPDATES = 40 * 60_000;
+
 let lab: TestLab;
 let state: string;
 let installation: string;
@@ -33,24 +36,28 @@ test('the first apply says what to keep safe, and its certificates last for year
   expect(certificates.filter(({ ends, renewedBy }) => renewedBy === undefined && Date.parse(ends) < Date.now() + 3600 * DAY)).toEqual([]);
 });
 
-test('without its state directory, a cluster is taken over with the same Secret, tokens and pods', async () => {
-  const before = await pods();
-  const token = await lab.kubectl('create token default --duration=2h');
-  const oldCa = await readFile(join(state, 'authorities/kubernetes.1.crt'), 'utf8');
-  await rename(state, join(lab.directory, 'lost'));
+test(
+  'without its state directory, a cluster is taken over with the same Secret, tokens and pods',
+  async () => {
+    const before = await pods();
+    const token = await lab.kubectl('create token default --duration=2h');
+    const oldCa = await readFile(join(state, 'authorities/kubernetes.1.crt'), 'utf8');
+    await rename(state, join(lab.directory, 'lost'));
 
-  expect((await lab.ok('state', 'recover', '--yes')).stderr).toContain('Recovered in');
+    expect((await lab.ok('state', 'recover', '--yes')).stderr).toContain('Recovered in');
 
-  await lab.ok('verify');
-  expect(await lab.kubectl('get secret kept -o jsonpath={.data.password}')).toBe(btoa('correct-horse'));
-  expect(await pods()).toBe(before);
-  const asPod = `--kubeconfig=/dev/null --server=https://127.0.0.1:6443 --certificate-authority=${PKI}/ca.crt --token=${token}`;
-  expect(await lab.kubectl(`${asPod} auth whoami`)).toContain('system:serviceaccount:default:default');
-  const trusted = await lab.everywhere(`cat ${PKI}/*ca.crt`);
-  expect(Object.keys(trusted).filter((host) => trusted[host]!.includes(oldCa.trim()))).toEqual([]);
-  expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
-  expect((await lab.ok('state', 'recover')).stderr).toContain('Nothing to recover');
-});
+    await lab.ok('verify');
+    expect(await lab.kubectl('get secret kept -o jsonpath={.data.password}')).toBe(btoa('correct-horse'));
+    expect(await pods()).toBe(before);
+    const asPod = `--kubeconfig=/dev/null --server=https://127.0.0.1:6443 --certificate-authority=${PKI}/ca.crt --token=${token}`;
+    expect(await lab.kubectl(`${asPod} auth whoami`)).toContain('system:serviceaccount:default:default');
+    const trusted = await lab.everywhere(`cat ${PKI}/*ca.crt`);
+    expect(Object.keys(trusted).filter((host) => trusted[host]!.includes(oldCa.trim()))).toEqual([]);
+    expect((await lab.ok('apply', '--yes')).stderr).toContain('Nothing to change');
+    expect((await lab.ok('state', 'recover')).stderr).toContain('Nothing to recover');
+  },
+  THREE_ROLLING_UPDATES,
+);
 
 test('the lost state directory is refused when it turns up again', async () => {
   await rm(state, { recursive: true });

@@ -1,4 +1,4 @@
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
@@ -7,6 +7,7 @@ import { slipwayAt } from '../../helpers/earlier-release.ts';
 import { testLab, WITH_PACKAGES, type TestLab } from '../../helpers/lab.ts';
 import { startServer } from '../../helpers/server-pod.ts';
 import { readSecret, storeSecret } from '../../helpers/stored-secret.ts';
+import { atVersion } from '../../helpers/versions.ts';
 
 describe('a cluster that commit 6b6f7f8f installed and backed up', () => {
   let lab: TestLab;
@@ -17,6 +18,8 @@ describe('a cluster that commit 6b6f7f8f installed and backed up', () => {
     const earlier = (...args: string[]) => execa(process.execPath, [program, ...args], { cwd: lab.directory, stdin: 'ignore' });
     const identity = await generateX25519Identity();
     await writeFile(join(lab.directory, 'key.txt'), `${identity}\n`);
+    const file = join(lab.directory, 'cluster.yaml');
+    await writeFile(file, atVersion(await readFile(file, 'utf8'), '1.37.3'));
     await earlier('apply', '--yes');
     await storeSecret(lab, 'from the earlier release');
     await earlier('backup', '--output', 'earlier.backup', '--recipient', await identityToRecipient(identity));

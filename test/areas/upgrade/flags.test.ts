@@ -51,15 +51,15 @@ ${components}`,
          |     etcd: { args: { heartbeat-intervall: 200 } }
          |                     ^
        next: Did you mean heartbeat-interval?
-     error /cluster.yaml:7:37: spec.components.kube-apiserver.args.audit-log-max-age: kube-apiserver 1.37.3 has no flag --audit-log-max-age [CLUSTER_FILE_INVALID]
+     error /cluster.yaml:7:37: spec.components.kube-apiserver.args.audit-log-max-age: kube-apiserver 1.37.4 has no flag --audit-log-max-age [CLUSTER_FILE_INVALID]
          |     kube-apiserver: { args: { v: 2, audit-log-max-age: 7 } }
          |                                     ^
        next: Did you mean audit-log-maxage?
-     error /cluster.yaml:8:40: spec.components.kube-controller-manager.args.node-monitor-graceperiod: kube-controller-manager 1.37.3 has no flag --node-monitor-graceperiod [CLUSTER_FILE_INVALID]
+     error /cluster.yaml:8:40: spec.components.kube-controller-manager.args.node-monitor-graceperiod: kube-controller-manager 1.37.4 has no flag --node-monitor-graceperiod [CLUSTER_FILE_INVALID]
          |     kube-controller-manager: { args: { node-monitor-graceperiod: 20s } }
          |                                        ^
        next: Did you mean node-monitor-grace-period?
-     error /cluster.yaml:9:31: spec.components.kube-scheduler.args.kube_api_qps: kube-scheduler 1.37.3 has no flag --kube_api_qps [CLUSTER_FILE_INVALID]
+     error /cluster.yaml:9:31: spec.components.kube-scheduler.args.kube_api_qps: kube-scheduler 1.37.4 has no flag --kube_api_qps [CLUSTER_FILE_INVALID]
          |     kube-scheduler: { args: { kube_api_qps: 100 } }
          |                               ^
        next: Did you mean kube-api-qps?
@@ -67,11 +67,11 @@ ${components}`,
          |     containerd: { args: { loglevel: debug } }
          |                           ^
        next: Did you mean log-level?
-     error /cluster.yaml:11:24: spec.components.kubelet.args.maxpods: kubelet 1.37.3 has no flag --maxpods [CLUSTER_FILE_INVALID]
+     error /cluster.yaml:11:24: spec.components.kubelet.args.maxpods: kubelet 1.37.4 has no flag --maxpods [CLUSTER_FILE_INVALID]
          |     kubelet: { args: { maxpods: 200 } }
          |                        ^
        next: Did you mean max-pods?
-     error /cluster.yaml:12:27: spec.components.kube-proxy.args.proxy-modes: kube-proxy 1.37.3 has no flag --proxy-modes [CLUSTER_FILE_INVALID]
+     error /cluster.yaml:12:27: spec.components.kube-proxy.args.proxy-modes: kube-proxy 1.37.4 has no flag --proxy-modes [CLUSTER_FILE_INVALID]
          |     kube-proxy: { args: { proxy-modes: ipvs } }
          |                           ^
        next: Did you mean proxy-mode?

@@ -24,7 +24,7 @@ END
 `;
 
 const arch = ownArchitecture()!;
-const artefact = (name: string): Artefact => artefactsFor({ kubernetesVersion: '1.37.3', arch }).find((one) => one.name === name)!;
+const artefact = (name: string): Artefact => artefactsFor({ kubernetesVersion: '1.37.4', arch }).find((one) => one.name === name)!;
 
 let directory: string;
 let remove: () => Promise<void>;
@@ -76,7 +76,7 @@ async function refusal(work: Promise<unknown>): Promise<string> {
 }
 
 const KUBELET = 'kubelet: { args: { max-pod: 200, v: 2 } }';
-const REFUSED = `error cluster.yaml:5:24: spec.components.kubelet.args.max-pod: kubelet 1.37.3 has no flag --max-pod [CLUSTER_FILE_INVALID]
+const REFUSED = `error cluster.yaml:5:24: spec.components.kubelet.args.max-pod: kubelet 1.37.4 has no flag --max-pod [CLUSTER_FILE_INVALID]
   next: Did you mean max-pods?
 error cluster.yaml has one problem`;
 
@@ -96,13 +96,13 @@ describe('flags of the cluster file', () => {
     expect(await checkFlags(gates('Old=true'))).toMatchObject([{ flags: ['feature-gates'], missing: artefact('kube-apiserver') }]);
     await store.resolve([artefact('kube-apiserver')]);
     expect(await checkFlags(gates('New=true'))).toEqual([]);
-    expect(await refusal(checkFlags(gates('Old=true')))).toContain('kubelet 1.37.3 has no feature gate Old');
+    expect(await refusal(checkFlags(gates('Old=true')))).toContain('kubelet 1.37.4 has no feature gate Old');
   });
 
   test('and a feature gate that is locked is refused, unless an earlier version is emulated', async () => {
     const gates = (more: string): FlagsQuestion => question(`kube-scheduler: { args: { feature-gates: Done=false${more} } }`);
     await store.resolve([artefact('kube-scheduler')]);
-    expect(await refusal(checkFlags(gates('')))).toContain('kube-scheduler 1.37.3 has locked the feature gate Done');
+    expect(await refusal(checkFlags(gates('')))).toContain('kube-scheduler 1.37.4 has locked the feature gate Done');
     expect(await checkFlags(gates(', emulated-version: 1.36'))).toEqual([]);
   });
 
@@ -116,7 +116,7 @@ describe('flags of the cluster file', () => {
     const fetched: string[] = [];
     const onFetch = (names: readonly string[]): void => void fetched.push(...names);
     expect(await refusal(fetchAndCheckFlags({ ...asked, store, unchecked, onFetch }))).toBe(REFUSED);
-    expect([source.fetches, fetched]).toEqual([1, ['kubelet 1.37.3']]);
+    expect([source.fetches, fetched]).toEqual([1, ['kubelet 1.37.4']]);
   });
 
   test.each([true, false])('stay unchecked where a bundle is for other processors (only what is locked: %s)', async (lockedOnly) => {
@@ -163,7 +163,7 @@ describe('slipway validate', () => {
     const { code, out } = await validate(KUBELET);
     expect([code, out.split('\n')[0]]).toEqual([
       0,
-      'warning: /cluster.yaml:5:16: spec.components.kubelet.args: --max-pod, --v: not checked, because kubelet 1.37.3 is not in the cache (slipway apply fetches it and checks them before it changes a host)',
+      'warning: /cluster.yaml:5:16: spec.components.kubelet.args: --max-pod, --v: not checked, because kubelet 1.37.4 is not in the cache (slipway apply fetches it and checks them before it changes a host)',
     ]);
   });
 });

@@ -19,7 +19,7 @@ describe('a valid file', () => {
       locate: expect.any(Function),
       cluster: {
         name: 'kubernetes',
-        kubernetes: { version: '1.37.3' },
+        kubernetes: { version: '1.37.4' },
         hosts: [
           { ...worker, name: '10.0.0.11', address: '10.0.0.11', roles: ['control-plane', 'etcd'] },
           { ...worker, name: '10.0.0.12', address: '10.0.0.12' },

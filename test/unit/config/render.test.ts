@@ -20,7 +20,7 @@ test('a new file explains itself', () => {
    metadata: { name: prod }
 
    spec:
-     kubernetes: { version: 1.37.3 }
+     kubernetes: { version: 1.37.4 }
 
      # SSH connection settings. Each host can override them.
      ssh: { user: admin, identityFile: ~/.ssh/id_ed25519 }

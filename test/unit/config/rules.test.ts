@@ -239,12 +239,12 @@ const PROBLEMS: [string, string, string[]][] = [
   [
     'a version that is not in full',
     spec('kubernetes: { version: "1.36" }'),
-    ['4:26 spec.kubernetes.version: "1.36" is not a full Kubernetes version | Write three numbers, such as 1.37.3.'],
+    ['4:26 spec.kubernetes.version: "1.36" is not a full Kubernetes version | Write three numbers, such as 1.37.4.'],
   ],
   [
     'a version that is a number',
     spec('kubernetes: { version: 1.36 }'),
-    ['4:26 spec.kubernetes.version: 1.36 is not a string | Write it in full, such as 1.37.3.'],
+    ['4:26 spec.kubernetes.version: 1.36 is not a string | Write it in full, such as 1.37.4.'],
   ],
   [
     'a cluster name that cannot be a file name',

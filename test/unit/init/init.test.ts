@@ -80,7 +80,7 @@ describe('at a terminal', () => {
       'Name             prod',
       'Log in as        as ssh does',
       'With the key     as ssh does: the agent, ~/.ssh/id_*',
-      'Kubernetes       1.37.3',
+      'Kubernetes       1.37.4',
       'Control planes   node-11, node-12, node-13',
       'Ordinary pods    on every host',
       'Node network     where SSH goes',
@@ -758,7 +758,7 @@ describe('without a terminal', () => {
     ],
     [{ host: ['10.0.0.11'], name: 'Prod' }, 'FLAG_INVALID', 'For instance --name prod.'],
     [{ host: ['10.0.0.11'], port: 0 }, 'FLAG_INVALID', undefined],
-    [{ host: ['10.0.0.11'], kubernetesVersion: '1.36' }, 'FLAG_INVALID', 'For instance --kubernetes-version 1.37.3.'],
+    [{ host: ['10.0.0.11'], kubernetesVersion: '1.36' }, 'FLAG_INVALID', 'For instance --kubernetes-version 1.37.4.'],
     [{ host: ['10.0.0.11'], jump: ['a b'] }, 'FLAG_INVALID', 'For instance --jump [user@]host[:port].'],
     [{ host: ['10.0.0.11'], user: '-o' }, 'FLAG_INVALID', undefined],
   ])('%j is %s', async (more, code, hint) => {

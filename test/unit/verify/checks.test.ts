@@ -109,23 +109,23 @@ describe('units', () => {
 });
 
 describe('nodes', () => {
-  const fine = ['cp-1', 'w-1', 'w-2'].map((name) => `version ${name} v1.37.3\nready ${name} True kubelet is posting ready status`);
+  const fine = ['cp-1', 'w-1', 'w-2'].map((name) => `version ${name} v1.37.4\nready ${name} True kubelet is posting ready status`);
   const asked = (text: string) => ask('nodes', { printed: { 'cp-1': text } });
 
   test('pass when all are Ready with the right version', () => {
-    expect(asked(fine.join('\n'))).toMatchObject({ ok: 'pass', message: '3 nodes Ready, v1.37.3' });
+    expect(asked(fine.join('\n'))).toMatchObject({ ok: 'pass', message: '3 nodes Ready, v1.37.4' });
   });
 
   test.each([
     ['is not registered', [fine[0], fine[1]], /^w-2: the node is not registered$/],
     [
       'is NotReady',
-      [fine[0], fine[1], 'version w-2 v1.37.3\nready w-2 False cni+plugin+not+initialized'],
+      [fine[0], fine[1], 'version w-2 v1.37.4\nready w-2 False cni+plugin+not+initialized'],
       /^w-2: the node is NotReady \(cni plugin not initialized\)$/,
     ],
     [
       'no longer reports',
-      [fine[0], fine[1], 'version w-2 v1.37.3\nready w-2 Unknown Kubelet+stopped+posting'],
+      [fine[0], fine[1], 'version w-2 v1.37.4\nready w-2 Unknown Kubelet+stopped+posting'],
       /^w-2: the node is Unknown/,
     ],
     ['has another version', [fine[0], fine[1], 'version w-2 v1.35.4\nready w-2 True'], /^w-2: the kubelet is v1\.35\.4, not v1\.37\.3$/],
@@ -136,7 +136,7 @@ describe('nodes', () => {
   });
 
   test('know hosts of the file that were left out', () => {
-    const printed = { 'cp-1': [...fine, 'version w-3 v1.37.3', 'ready w-3 Unknown'].join('\n') };
+    const printed = { 'cp-1': [...fine, 'version w-3 v1.37.4', 'ready w-3 Unknown'].join('\n') };
     expect(ask('nodes', { printed, leftOut: ['w-3'] }).ok).toBe('pass');
     expect(ask('nodes', { printed }).ok).toBe('warn');
   });
@@ -145,16 +145,16 @@ describe('nodes', () => {
     const unread = (named: boolean) => [
       { host: { ...context().cluster.hosts[1]!, name: named ? 'w-3' : '10.0.0.23', named }, why: 'silent' },
     ];
-    const w3 = 'version w-3 v1.37.3\nready w-3 Unknown';
+    const w3 = 'version w-3 v1.37.4\nready w-3 Unknown';
     const printed = { 'cp-1': [...fine, w3].join('\n') };
     expect(ask('nodes', { printed, unread: unread(true) }).message).toMatch(/^w-3: the node is Unknown/);
     expect(ask('nodes', { printed, unread: unread(false) }).ok).toBe('pass');
-    expect(ask('nodes', { printed: { 'cp-1': `${printed['cp-1']}\nversion x v1.37.3` }, unread: unread(false) }).ok).toBe('warn');
+    expect(ask('nodes', { printed: { 'cp-1': `${printed['cp-1']}\nversion x v1.37.4` }, unread: unread(false) }).ok).toBe('warn');
   });
 
   test('warn of strangers, of cordoned nodes and of pressure', () => {
     const result = asked(
-      [...fine, 'version x v1.37.3\nready x True', 'cordoned w-1 -', 'trouble w-2 DiskPressure kubelet+has+disk+pressure'].join('\n'),
+      [...fine, 'version x v1.37.4\nready x True', 'cordoned w-1 -', 'trouble w-2 DiskPressure kubelet+has+disk+pressure'].join('\n'),
     );
     expect(result.ok).toBe('warn');
     expect(result.message).toBe(
@@ -163,7 +163,7 @@ describe('nodes', () => {
   });
 
   test('lead from a stranger to the command that refuses its kubelet', () => {
-    expect(asked([...fine, 'version x v1.37.3\nready x True'].join('\n')).hint).toMatch(/^add it to the file again.*remove x .*--dead/);
+    expect(asked([...fine, 'version x v1.37.4\nready x True'].join('\n')).hint).toMatch(/^add it to the file again.*remove x .*--dead/);
   });
 
   test('are not judged when no API server tells about them', () => {
@@ -818,7 +818,7 @@ describe('the quick look', () => {
       probes: {},
       units: Object.fromEntries(names.map((name) => [`${name}.service`, unit])),
     };
-    const nodes = ['cp-1', 'w-1', 'w-2'].map((name) => `ready ${name} True\nversion ${name} v1.37.3`).join('\n');
+    const nodes = ['cp-1', 'w-1', 'w-2'].map((name) => `ready ${name} True\nversion ${name} v1.37.4`).join('\n');
     return { states: { 'cp-1': { ...state, probes: { nodes } }, 'w-1': state, 'w-2': state } };
   })();
 
@@ -826,7 +826,7 @@ describe('the quick look', () => {
     expect(quick({ states })).toEqual({
       units: 'pass active on 3 hosts',
       'api-server': 'pass 1 API server answered',
-      nodes: 'pass 3 nodes Ready, v1.37.3',
+      nodes: 'pass 3 nodes Ready, v1.37.4',
     });
   });
 
