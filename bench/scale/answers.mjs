@@ -150,6 +150,7 @@ export const wellBeing = (host, { hosts, version, script }) => {
     'api-endpoint': 'HTTP 400 Bad Request\n@servers\n',
     kubelet: 'HTTP 200\nok',
     'kube-proxy': 'HTTP 200\nok\n@mode\nHTTP 200 OK\niptables',
+    'kube-router': 'HTTP 200\nOK',
     nodes: () => nodesText(hosts, version),
     flannel: () =>
       [
@@ -202,10 +203,13 @@ export function trial(script, hosts) {
 /** What the callers of a trial print. */
 export function calls(script) {
   const own = /io\.kubernetes\.cri\.sandbox-name":"(echo-\d+)"/.exec(script)[1];
-  const words = script.matchAll(/s_until (?:'\\'')?'?((?:pod|large|dns|search|service|self|outside|host|host-service|host-port) [^\s']+)/g);
+  const words = script.matchAll(
+    /s_until (?:'\\'')?'?((?:pod|large|dns|search|service|self|outside|host|host-service|host-port|exempt|denied) [^\s']+)/g,
+  );
   return [...words]
     .map(([, call]) => {
       const [kind, to] = call.split(' ');
+      if (kind === 'denied') return `${call} Connection refused\n`;
       return kind === 'search' ? `${call} .\n` : `${call} HTTP 200 OK zone="${to.startsWith('echo-') ? to : own}."\n`;
     })
     .join('');

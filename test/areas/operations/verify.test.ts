@@ -67,13 +67,13 @@ describe('verify', () => {
       const { stdout } = await lab.ok('status', '-o', 'json');
       const { hosts } = JSON.parse(stdout) as ClusterStatus;
       expect(hosts).toEqual([
-        expect.objectContaining({ name: 'cp-1', node: 'Ready', summary: '10/10 active' }),
+        expect.objectContaining({ name: 'cp-1', node: 'Ready', summary: '11/11 active' }),
         expect.objectContaining({
           name: 'w-1',
           version: hosts[0]!.version,
           error: expect.objectContaining({ code: 'REMOTE_UNREACHABLE' }),
         }),
-        expect.objectContaining({ name: 'w-2', node: 'Ready', summary: '6/6 active' }),
+        expect.objectContaining({ name: 'w-2', node: 'Ready', summary: '7/7 active' }),
       ]);
       const drift = await lab.ok('status', '--drift');
       expect(drift.stdout).toMatch(/^w-1 could not be read: .*\[REMOTE_UNREACHABLE\]$/m);

@@ -46,7 +46,7 @@ describe('the status of a cluster with a host that could not be read', () => {
       certificates: '-',
       error: { code: 'AUTH_REFUSED', message: 'it refused the login', hint: 'Check the user.' },
     });
-    expect(other).toMatchObject({ node: 'Ready', summary: '6/6 active' });
+    expect(other).toMatchObject({ node: 'Ready', summary: '7/7 active' });
     expect(other).not.toHaveProperty('error');
   });
 
@@ -70,7 +70,7 @@ describe('the status of a cluster with a host that could not be read', () => {
 
   test('is there too when the silent one’s address is only known to itself', () => {
     const addressless = unreadable(['cp-1'], { as: ({ privateAddress: _, ...host }) => ({ ...host, address: 'cp.example.org' }) });
-    expect(status(addressless)['w-1']).toMatchObject({ summary: '6/6 active' });
+    expect(status(addressless)['w-1']).toMatchObject({ summary: '7/7 active' });
   });
 });
 

@@ -14,7 +14,7 @@ const units = Object.entries(contentsOf('cp-1')).flatMap(([path, text]) => {
 test('containerd alone fetches by way of a proxy that is set for all services', () => {
   const closed = units.filter(({ text }) => /^UnsetEnvironment=HTTP_PROXY HTTPS_PROXY http_proxy https_proxy$/m.test(text));
   expect(units.filter((unit) => !closed.includes(unit)).map(({ name }) => name)).toEqual(['containerd']);
-  expect(closed).toHaveLength(7);
+  expect(closed).toHaveLength(8);
 });
 
 test('kube-bench is told where our files are', () => {
