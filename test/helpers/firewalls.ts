@@ -180,8 +180,8 @@ export function firewallTests(name: string, release: string, roles: Readonly<Rec
     for (const host of hosts) await lab.on(host, FIREWALLS[host]!.reload);
     // firewalld flushes everybody's rules, and tells nobody.
     await lab.everywhere("until iptables -w -S FORWARD | grep -q -e '-j SLIPWAY-FORWARD'; do sleep 0.2; done");
-    // For that, kube-proxy is restarted.
-    await lab.everywhere('until [ -z "$(systemctl show -P Job kube-proxy)" ]; do sleep 0.2; done');
+    // For that, kube-proxy and kube-router are restarted.
+    await lab.everywhere('until [ -z "$(systemctl show -P Job kube-proxy kube-router)" ]; do sleep 0.2; done');
     expect((await lab.ok('plan')).stdout).toContain('Nothing to change');
     await lab.ok('verify');
   });

@@ -65,9 +65,13 @@ describe('hosts without a way out', () => {
     const { artifacts, members } = JSON.parse(listed) as { artifacts: { name: string; files: object }[]; members: { sha256: string }[] };
     const all = Number(told.exec(stdout)![1]) + 2;
     expect([artifacts.length, ...members.map(({ sha256 }) => sha256.length)]).toEqual([all, ...Array<number>(all).fill(64)]);
-    expect(artifacts.map(({ name }) => name)).toEqual(expect.arrayContaining(['etcd', 'kubelet', 'image-coredns', 'crictl']));
+    expect(artifacts.map(({ name }) => name)).toEqual(
+      expect.arrayContaining(['etcd', 'kubelet', 'kube-router', 'image-coredns', 'crictl']),
+    );
     for (const system of ['debian-12', 'debian-13'])
-      expect(Object.keys(artifacts.find(({ name }) => name === `packages-${system}`)!.files)).toContain('haproxy.deb');
+      expect(Object.keys(artifacts.find(({ name }) => name === `packages-${system}`)!.files)).toEqual(
+        expect.arrayContaining(['haproxy.deb', 'ipset.deb']),
+      );
     const { artifacts: locked } = await readLock(join(lab.directory, 'cluster.lock'));
     expect(locked).toEqual(expect.arrayContaining(artifacts));
   });

@@ -31,7 +31,7 @@ test('authorities of a company that have ended are replaced, and the cluster is 
   // Connections of before would last.
   await losePower(lab, ...hosts);
 
-  expect((await lab.slipway('status')).stdout.split('\n')[0]).toMatch(/the certificate .* expired on|a certificate has expired/);
+  expect((await lab.slipway('status')).stdout.split('\n')[0]).toMatch(/the (certificate .*|\S+ CA) expired on|a certificate has expired/);
   expect((await lab.slipway('certs', 'renew', '--yes')).stderr).toContain('[AUTHORITY_EXPIRED]');
   await lab.ok('certs', 'rotate-ca', ...authorities, '--yes');
   expect(await lab.kubectl('get secret kept -o name')).toBe('secret/kept');

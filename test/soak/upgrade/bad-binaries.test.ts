@@ -28,7 +28,7 @@ async function isWell(): Promise<void> {
   await lab.kubectl('wait --for=condition=Ready nodes --all --timeout=120s');
   // Asked for several, systemctl is content with one.
   const allActive = (units: string): string => `for unit in ${units}; do systemctl is-active $unit || exit; done`;
-  await lab.everywhere(allActive('containerd kubelet kube-proxy flanneld'));
+  await lab.everywhere(allActive('containerd kubelet kube-proxy kube-router flanneld'));
   await lab.on('cp-1', allActive('etcd kube-apiserver kube-controller-manager kube-scheduler'));
 }
 
