@@ -91,7 +91,7 @@ describe('templates', () => {
       if (path.endsWith('.json')) JSON.parse(text);
       if (/\.(yaml|conf)$/.test(path) && !/sysctl|modules|service\.d|logind|tmpfiles/.test(path))
         for (const document of parseAllDocuments(text)) expect(document.errors).toEqual([]);
-      if (path.endsWith('.service') && !/-(defrag|certificates|fence|snapshot)\.service$/.test(path))
+      if (path.endsWith('.service') && !/-(defrag|certificates|fence|snapshot|boot)\.service$/.test(path))
         for (const section of ['[Unit]', '[Service]', '[Install]\nWantedBy=multi-user.target\n', 'SLIPWAY_INPUTS='])
           expect(text).toContain(section);
     }

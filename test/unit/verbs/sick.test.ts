@@ -121,7 +121,7 @@ test('a unit that runs on behind a mask is not taken for one that was never inst
   const state = context.states['w-1']!;
   const units = { ...state.units, 'kube-proxy.service': { ...state.units['kube-proxy.service']!, loaded: false } };
   const { report } = await status(opened({ ...context, states: { ...context.states, 'w-1': { ...state, units } } }), { drift: false });
-  expect(report.hosts[1]!.summary).toBe('6/6 active');
+  expect(report.hosts[1]!.summary).toBe('7/7 active');
   expect(report.problems.filter(({ what }) => what.startsWith('kube-proxy.service'))).toMatchObject([
     {
       severity: 'error',

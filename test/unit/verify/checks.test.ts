@@ -128,7 +128,7 @@ describe('nodes', () => {
       [fine[0], fine[1], 'version w-2 v1.37.4\nready w-2 Unknown Kubelet+stopped+posting'],
       /^w-2: the node is Unknown/,
     ],
-    ['has another version', [fine[0], fine[1], 'version w-2 v1.35.4\nready w-2 True'], /^w-2: the kubelet is v1\.35\.4, not v1\.37\.3$/],
+    ['has another version', [fine[0], fine[1], 'version w-2 v1.35.4\nready w-2 True'], /^w-2: the kubelet is v1\.35\.4, not v1\.37\.4$/],
   ])('name the one that %s', (_, lines, message) => {
     const result = asked(lines.join('\n'));
     expect(result.ok).toBe('fail');

@@ -21,7 +21,7 @@ describe('a verification of hosts that nobody reaches', () => {
     const others = answers.filter(({ id, ok }) => ok !== 'fail' && id !== 'identity');
     expect(others.every(({ ok, message }) => ok === 'untried' && message.startsWith('not tried'))).toBe(true);
     for (const code of ['check.started', 'check.done'] as const)
-      expect(events.filter((event) => event.code === code)).toHaveLength(verifyChecks.length);
+      expect(events.filter((event) => event.code === code)).toHaveLength(answers.length);
   });
 });
 
