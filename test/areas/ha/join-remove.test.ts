@@ -133,7 +133,7 @@ describe('a cluster of one control plane and one worker', () => {
     expect((await lab.slipway('apply', '--yes')).exitCode).toBe(4);
     const { stderr } = await lab.ok('apply', '--yes', '--skip-unreachable');
     expect(stderr).toContain('w-1 cannot be reached and is skipped');
-    expect(stderr).toContain('Nothing to change');
+    expect(stderr).toContain('Nothing else to change');
     const { stdout } = await lab.ok('status', '-o', 'json');
     const { hosts } = JSON.parse(stdout) as ClusterStatus;
     expect(hosts.map(({ name, owed }) => [name, owed?.verb])).toEqual([
