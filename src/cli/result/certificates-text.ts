@@ -17,12 +17,12 @@ const remaining = (days: number | undefined): string =>
 
 /** A certificate's name for display. JSON documents name a CA `authority etcd, the next`, which is shown as `etcd CA (new)`. */
 export function certificateLabel({ name, ca, signsElsewhere }: Pick<CertificateStatus, 'name' | 'ca' | 'signsElsewhere'>): string {
-  const [, authority, generation] = /^authority ([\w-]+)(?:, the (next|former))?$/.exec(name) ?? [];
-  if (authority === undefined) return name;
+  const [, caName, generation] = /^authority ([\w-]+)(?:, the (next|former))?$/.exec(name) ?? [];
+  if (caName === undefined) return name;
   const notes = [
     ...(generation === undefined ? [] : [generation === 'next' ? 'new' : 'previous']),
     ...(ca === undefined ? [] : [ca]),
     ...(signsElsewhere ? ['external key'] : []),
   ];
-  return `${authority} CA${notes.length === 0 ? '' : ` (${notes.join(', ')})`}`;
+  return `${caName} CA${notes.length === 0 ? '' : ` (${notes.join(', ')})`}`;
 }

@@ -24,7 +24,7 @@ END
 `;
 
 const arch = ownArchitecture()!;
-const artefact = (name: string): Artefact => artefactsFor({ kubernetesVersion: '1.37.4', arch }).find((one) => one.name === name)!;
+const artifact = (name: string): Artefact => artefactsFor({ kubernetesVersion: '1.37.4', arch }).find((one) => one.name === name)!;
 
 let directory: string;
 let remove: () => Promise<void>;
@@ -82,7 +82,7 @@ error cluster.yaml has one problem`;
 
 describe('flags of the cluster file', () => {
   test('are checked against what the binary in the cache prints', async () => {
-    await store.resolve([artefact('kubelet'), artefact('flanneld')]);
+    await store.resolve([artifact('kubelet'), artifact('flanneld')]);
     expect(await checkFlags(question('kubelet: { args: { max-pods: 200, v: 2 } }'))).toEqual([]);
     expect(await refusal(checkFlags(question(KUBELET)))).toBe(REFUSED);
     expect(await refusal(checkFlags(question('{ kubelet: { args: { v: 2 } }, flanneld: { args: { ifac: eth1 } } }')))).toContain(
@@ -92,16 +92,16 @@ describe('flags of the cluster file', () => {
 
   test('and feature gates of nodes against those of the API server, which looks at them before it starts', async () => {
     const gates = (value: string): FlagsQuestion => question(`kubelet: { args: { feature-gates: ${value} } }`);
-    await store.resolve([artefact('kubelet')]);
-    expect(await checkFlags(gates('Old=true'))).toMatchObject([{ flags: ['feature-gates'], missing: artefact('kube-apiserver') }]);
-    await store.resolve([artefact('kube-apiserver')]);
+    await store.resolve([artifact('kubelet')]);
+    expect(await checkFlags(gates('Old=true'))).toMatchObject([{ flags: ['feature-gates'], missing: artifact('kube-apiserver') }]);
+    await store.resolve([artifact('kube-apiserver')]);
     expect(await checkFlags(gates('New=true'))).toEqual([]);
     expect(await refusal(checkFlags(gates('Old=true')))).toContain('kubelet 1.37.4 has no feature gate Old');
   });
 
   test('and a feature gate that is locked is refused, unless an earlier version is emulated', async () => {
     const gates = (more: string): FlagsQuestion => question(`kube-scheduler: { args: { feature-gates: Done=false${more} } }`);
-    await store.resolve([artefact('kube-scheduler')]);
+    await store.resolve([artifact('kube-scheduler')]);
     expect(await refusal(checkFlags(gates('')))).toContain('kube-scheduler 1.37.4 has locked the feature gate Done');
     expect(await checkFlags(gates(', emulated-version: 1.36'))).toEqual([]);
   });
@@ -110,7 +110,7 @@ describe('flags of the cluster file', () => {
     const asked = question(KUBELET);
     const unchecked = await checkFlags(asked);
     expect(unchecked).toEqual([
-      { component: 'kubelet', flags: ['max-pod', 'v'], where: { file: 'cluster.yaml', line: 5, column: 16 }, missing: artefact('kubelet') },
+      { component: 'kubelet', flags: ['max-pod', 'v'], where: { file: 'cluster.yaml', line: 5, column: 16 }, missing: artifact('kubelet') },
     ]);
     expect(source.fetches).toBe(0);
     const fetched: string[] = [];
@@ -122,7 +122,7 @@ describe('flags of the cluster file', () => {
   test.each([true, false])('stay unchecked where a bundle is for other processors (only what is locked: %s)', async (lockedOnly) => {
     const [path, lockPath] = [join(directory, 'prod.bundle'), join(directory, 'cluster.lock')];
     const maker = createStore({ cacheDirectory: join(directory, 'maker'), source, lockPath });
-    const [locked] = await maker.resolve([{ ...artefact('kubelet'), arch: arch === 'amd64' ? 'arm64' : 'amd64' }]);
+    const [locked] = await maker.resolve([{ ...artifact('kubelet'), arch: arch === 'amd64' ? 'arm64' : 'amd64' }]);
     await writeBundle({ parts: [{ store: maker, locked: locked! }], path });
     store = createStore({ cacheDirectory: join(directory, 'slipway'), source: bundleSource(path), lockPath, lockedOnly });
     const asked = question(KUBELET);
@@ -131,7 +131,7 @@ describe('flags of the cluster file', () => {
   });
 
   test('of a binary that says nothing are not refused', async () => {
-    await store.resolve([artefact('etcd')]);
+    await store.resolve([artifact('etcd')]);
     expect(await checkFlags(question('etcd: { args: { heartbeat-interval: 200 } }'))).toEqual([
       { component: 'etcd', flags: ['heartbeat-interval'], where: { file: 'cluster.yaml', line: 5, column: 13 } },
     ]);
@@ -153,7 +153,7 @@ describe('slipway validate', () => {
   };
 
   test('refuses a flag that does not exist', async () => {
-    await store.resolve([artefact('kubelet')]);
+    await store.resolve([artifact('kubelet')]);
     const [first, ...rest] = REFUSED.replaceAll('cluster.yaml', '/cluster.yaml').split('\n');
     const line = [`    |     ${KUBELET}`, `    | ${' '.repeat(23)}^`];
     expect(await validate(KUBELET)).toEqual({ code: 3, out: '', err: [first, ...line, ...rest, ''].join('\n') });
