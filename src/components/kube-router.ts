@@ -1,4 +1,3 @@
-import type { Cluster, Host } from '../config/cluster.ts';
 import type { Component, PackageUse } from './component.ts';
 import { clientCertificate, kubeconfig } from './kubernetes-client.ts';
 import { BIN, isNode, nodeApiServer, UNITS } from './topology.ts';
@@ -17,8 +16,6 @@ const HEALTH_PORT = 20244;
 /** iptables is installed by the forwarding component. */
 export const kubeRouterPackages: readonly PackageUse[] = [{ name: 'ipset', provides: ['ipset'] }];
 
-const runsOn = (host: Host, { network }: Cluster): boolean => isNode(host) && network.networkPolicy;
-
 /**
  * flannel does not implement NetworkPolicy, so kube-router does, with all its other controllers off. It uses iptables whatever the mode of kube-proxy:
  * its nftables backend is experimental.
@@ -26,7 +23,7 @@ const runsOn = (host: Host, { network }: Cluster): boolean => isNode(host) && ne
 export const kubeRouter: Component = {
   name: 'kube-router',
   summary: 'Enforces NetworkPolicy on every node.',
-  runsOn,
+  runsOn: (host, { network }) => isNode(host) && network.networkPolicy,
   rollout: 'batches',
   ownedPaths: [CONFIG, KUBE_ROUTER_UNIT_FILE],
   leaves: {

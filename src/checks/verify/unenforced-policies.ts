@@ -2,14 +2,15 @@ import * as z from 'zod';
 import { parseJson } from '../../base/json.ts';
 import { sh } from '../../base/quote.ts';
 import { isControlPlane, KUBECTL } from '../../components/topology.ts';
+import { POLICIES_PATH, policyNameSchema } from '../../view/network-policies.ts';
 import { asked } from './health.ts';
 import { failing, notTried, verdict, warning, type VerifyCheck } from './verify.ts';
 
-const FIRST_POLICIES = '/apis/networking.k8s.io/v1/networkpolicies?limit=5';
+const FIRST_POLICIES = `${POLICIES_PATH}?limit=5`;
 
 const pageSchema = z.object({
   metadata: z.object({ remainingItemCount: z.number().default(0) }),
-  items: z.array(z.object({ metadata: z.object({ namespace: z.string(), name: z.string() }) })),
+  items: z.array(policyNameSchema),
 });
 
 /** The API accepts a NetworkPolicy whether or not anything enforces it. */
@@ -23,7 +24,7 @@ export const unenforcedPolicies: VerifyCheck = {
       .map((host) => parseJson(context.seen(host)!, pageSchema))
       .find((answer) => answer !== undefined);
     if (page === undefined) return notTried('no API server responds');
-    const names = page.items.map(({ metadata }) => `${metadata.namespace}/${metadata.name}`);
+    const names = page.items;
     const more = page.metadata.remainingItemCount > 0 ? ` and ${page.metadata.remainingItemCount} more` : '';
     // A run that did what the cluster file says has not failed.
     const finding = (context.statesAreCurrent ? failing : warning)(
