@@ -45,7 +45,7 @@ const REPORT = new RegExp(`^@\\S+ (${REPORTED.join('|')}) (\\d+)$`);
 export type Report = { kind: (typeof REPORTED)[number]; index: number } | { kind: 'output'; text: string };
 
 /** What every script of steps begins with. */
-const prelude = ({ run, token }: BatchOptions, waitFor: boolean): Shell =>
+const prelude = ({ run, token }: Pick<BatchOptions, 'run' | 'token'>, waitFor: boolean): Shell =>
   scriptOf('engine/steps', { TOKEN: token, ID: run, WAIT: waitFor ? 'wait' : 'end', RUN, VAR, OPT, RECORD, VERSION: ownVersion() });
 
 /** What a step may replace: kept for the case that the change fails. */
@@ -111,6 +111,10 @@ export async function stepsBatch(steps: readonly Step[], options: BatchOptions):
   ];
   return { script: script.join(''), stdin: input };
 }
+
+/** Adds a step that ran on the operator's machine to its host's record. */
+export const recordScript = (step: Step, run: string): Shell =>
+  `${prelude({ run, token: 'record' }, false)}${forgetting(step)}\n${sh`s_end 0 0 ${step.id} ${wantedDigest(step)}`}\n`;
 
 export interface DeliveryOptions extends BatchOptions {
   /** Is told how many bytes were taken from the archives. */

@@ -6,7 +6,7 @@ import { quote } from '../base/quote.ts';
 import type { Runner } from '../remote/runner.ts';
 import type { Delivery } from './actions/artefact.ts';
 import { WAITS } from './actions/package.ts';
-import { deliveryBatch, readReports, stepsBatch, type Batch, type BatchOptions, type PutBack, type Report } from './batch.ts';
+import { deliveryBatch, readReports, recordScript, stepsBatch, type Batch, type BatchOptions, type PutBack, type Report } from './batch.ts';
 import { nameOf, type Emit } from './events.ts';
 import { lapsed } from './lock.ts';
 import type { LocalHandler, Materials } from './materials.ts';
@@ -14,7 +14,7 @@ import { concernOf, laneOf, waitingFor, waitsFor } from './order.ts';
 import { hostsOf, type Plan } from './plan.ts';
 import { createRelay, type Relay, type Sharing } from './relay.ts';
 import { RUN } from './state.ts';
-import { OPERATOR, type Action, type Step, type StepId } from './step.ts';
+import { OPERATOR, type Action, type LocalAction, type Step, type StepId } from './step.ts';
 
 export interface ExecuteOptions {
   run: string;
@@ -76,7 +76,7 @@ type Status = 'waiting' | 'running' | 'done' | 'undone' | 'failed' | 'skipped';
 const EVIDENCE_LINES = 400;
 
 /** The hosts that a step is done for together; none: it is done for one. */
-const eachOf = ({ action }: Step): readonly string[] => (action.kind === 'script' && action.each) || [];
+const eachOf = ({ action }: Step): readonly string[] => ('each' in action ? action.each : []);
 
 /** Seconds without a word from a script and without a byte of what it is sent; beside what a step waits for on purpose. */
 const SILENCE = 600;
@@ -126,8 +126,7 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
     const spared = lost.length > 0 && stillFor(step).length > 0 ? eachOf(step) : [];
     return lost.find((id) => !spared.includes(concerned.get(id)!));
   };
-  const forThoseLeft = (step: Step): Step =>
-    step.action.kind === 'script' && step.action.each !== undefined ? { ...step, action: { ...step.action, each: stillFor(step) } } : step;
+  const forThoseLeft = (step: Step): Step => ('each' in step.action ? { ...step, action: { ...step.action, each: stillFor(step) } } : step);
 
   const fail = (step: Step, message: string, { evidence = '', putBack, cause }: Partial<Failure> = {}): void => {
     const begun = is(step.id, 'running');
@@ -154,8 +153,8 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
     const batch = new Map<StepId, Step>();
     for (const step of lane.filter(({ id }) => is(id, 'waiting'))) {
       if (!step.needs.every((id) => is(id, 'done') || batch.has(id) || isLost(id)) || lostTo(step, step.needs) !== undefined) break;
+      if (step.action.kind === 'local') return batch.size === 0 ? [step] : [...batch.values()];
       batch.set(step.id, step);
-      if (step.host === OPERATOR) break;
     }
     return [...batch.values()];
   };
@@ -164,7 +163,7 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
   const runBatch = async (chosen: readonly Step[]): Promise<void> => {
     const steps = chosen.filter((step) => is(step.id, 'waiting')).map(forThoseLeft);
     if (steps.length === 0 || options.stop.aborted) return;
-    if (steps[0]!.host === OPERATOR) return runLocal(steps[0]!);
+    if (steps[0]!.action.kind === 'local') return runLocal(steps[0]!, steps[0]!.action);
     for (const { id } of steps) sent.add(id);
     await runSteps(steps);
     const failed = steps.find((step) => is(step.id, 'failed'));
@@ -304,18 +303,22 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
     };
   };
 
-  const runLocal = async (step: Step): Promise<void> => {
+  const runLocal = async (step: Step, { task, parameters }: LocalAction): Promise<void> => {
     const start = performance.now();
     set(step, 'running');
     options.emit({ code: 'step.started', step: nameOf(step) });
     try {
-      if (step.action.kind !== 'local') throw new Error(`${step.action.kind} cannot run on the operator's machine`);
-      const handler = options.local[step.action.task];
-      if (!handler) throw new Error(`nobody handles the local task ${step.action.task}`);
-      await handler(step.action.parameters, {
+      const { host } = step;
+      const handler = options.local[task];
+      if (!handler) throw new Error(`the local task ${task} has no handler`);
+      if (host !== OPERATOR && (await isTakenOver(host))) throw lapsed(host);
+      await handler(parameters, {
+        host,
+        each: eachOf(step),
         progress: (text) => options.emit({ code: 'step.progress', step: nameOf(step), text }),
         signal: options.stop,
       });
+      if (host !== OPERATOR) await (await options.runner(host)).run(recordScript(step, options.run));
       set(step, 'done');
       options.emit({ code: 'step.done', step: nameOf(step), ms: Math.round(performance.now() - start) });
     } catch (error) {

@@ -13,5 +13,15 @@ export interface Materials {
   sharing?(): Promise<Sharing | undefined>;
 }
 
-/** Carries out one kind of local work; `progress` shows in the terminal while it runs. */
-export type LocalHandler = (parameters: unknown, context: { progress: (text: string) => void; signal: AbortSignal }) => Promise<void>;
+export interface LocalContext {
+  /** The step's host. */
+  host: string;
+  /** The hosts of the action's `each` on which no prerequisite has failed. */
+  each: readonly string[];
+  /** Shows a line while the step runs. */
+  progress: (text: string) => void;
+  signal: AbortSignal;
+}
+
+/** Carries out one kind of local work. */
+export type LocalHandler = (parameters: unknown, context: LocalContext) => Promise<void>;

@@ -173,6 +173,8 @@ function lasting(action: Desired['action']): unknown {
       return { ...action, clients: undefined };
     case 'script':
       return { ...action, done: action.done && { ...action.done, stamp: undefined } };
+    case 'local':
+      return { ...action, done: undefined };
     default:
       return action;
   }

@@ -136,11 +136,18 @@ export interface WaitAction {
   followsStarts?: true;
 }
 
-/** Work on the operator's machine, carried out by the handler of that name. */
+/**
+ * Work on the operator's machine, carried out by the handler of that name. A step of another host than OPERATOR works through that host: it is locked,
+ * ordered and recorded like a script there, but cannot be part of a change.
+ */
 export interface LocalAction {
   kind: 'local';
   task: string;
   parameters: unknown;
+  /** The phase has found it done already. Without this, the step runs whenever it is planned. */
+  done?: boolean;
+  /** As in ScriptAction. */
+  each?: readonly string[];
 }
 
 export type Action =

@@ -144,10 +144,12 @@ const actions = {
   local: z
     .strictObject({
       kind: z.literal('local'),
-      task: z.string().describe('What is done: make-shared, issue or fetch.'),
+      task: z.string().describe('What is done, such as issue or fetch.'),
       parameters: z.unknown().describe('What the task needs to know; no secrets. Not part of the contract.'),
+      done: z.boolean().exactOptional().describe('Whether it was found done already.'),
+      each: z.array(z.string()).exactOptional().describe('Names of the hosts that it is done for together, as in a script.'),
     })
-    .describe('Work on the operator’s own machine.'),
+    .describe('Work on the operator’s own machine, or requests to the Kubernetes API through the step’s host.'),
 } as const satisfies Record<Action['kind'], z.ZodType>;
 
 const step = z

@@ -9,6 +9,7 @@ import type { Plan } from '../engine/plan.ts';
 import type { Context } from '../phases/context/context.ts';
 import { explainDrain } from '../phases/steps/drain.ts';
 import { operator } from '../phases/context/operator.ts';
+import { taskHandlers } from '../phases/context/tasks.ts';
 import { hasOldCopy } from '../view/backups.ts';
 import { noteNodeNames } from './node-names.ts';
 import { serversReliedOn } from './guards/quorum.ts';
@@ -37,7 +38,10 @@ export function working(
   const { runner, lock, emit, stop } = open;
   return {
     ...{ by: open, runner, lock, emit, stop },
-    operator: ({ context }) => operator({ store: open.store, state: open.state, context }),
+    operator: ({ context }) => {
+      const { materials, local } = operator({ store: open.store, state: open.state, context });
+      return { materials, local: { ...local, ...taskHandlers(context, runner) } };
+    },
     reliesOn: serversReliedOn,
     explain: (evidence) => explainDrain(evidence) ?? explainUnits(evidence),
   };

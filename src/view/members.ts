@@ -5,7 +5,7 @@ import { list } from '../base/words.ts';
 import { DATA, ETCDCTL, HAS_SERVED, LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { BIN, controlPlanes, etcdMembers, nodeAddress, servers } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
-import { readAnswer } from './answer.ts';
+import { readAnswer } from '../kube/answer.ts';
 import type { Observed } from './observed.ts';
 
 /** A member as etcd itself lists it. */

@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { isControlPlane, KUBECTL } from '../../components/topology.ts';
-import { readAnswer } from '../../view/answer.ts';
+import { readAnswer } from '../../kube/answer.ts';
 import { registeredNodes } from '../../view/nodes.ts';
 import { placementSchema, placesFor } from '../../view/placement.ts';
 import { asked } from './health.ts';

@@ -3,7 +3,7 @@ import { count } from '../../base/words.ts';
 import { ETCDCTL } from '../../components/etcd.ts';
 import { etcdMembers, isControlPlane, isEtcdMember } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
-import { readAnswer } from '../../view/answer.ts';
+import { readAnswer } from '../../kube/answer.ts';
 import { lossesOf } from '../../view/etcd-losses.ts';
 import { peerUrl, splitOf } from '../../view/members.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';

@@ -4,7 +4,7 @@ import { count } from '../../base/words.ts';
 import { isControlPlane, KUBECTL } from '../../components/topology.ts';
 import type { Cluster } from '../../config/cluster.ts';
 import { isOff } from '../../config/flags.ts';
-import { readAnswer } from '../../view/answer.ts';
+import { readAnswer } from '../../kube/answer.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
 import { failing, verdict, type CheckContext, type VerifyFinding, type VerifyCheck } from './verify.ts';
 

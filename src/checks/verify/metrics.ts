@@ -3,7 +3,7 @@ import { sh, type Shell } from '../../base/quote.ts';
 import { count } from '../../base/words.ts';
 import { isControlPlane, isNode, KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
-import { readAnswer } from '../../view/answer.ts';
+import { readAnswer } from '../../kube/answer.ts';
 import { asked } from './health.ts';
 import { failing, notTried, verdict, type VerifyCheck } from './verify.ts';
 

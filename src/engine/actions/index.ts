@@ -14,7 +14,7 @@ import { user } from './user.ts';
 import { wait } from './wait.ts';
 
 const local: Kind<Extract<Action, { kind: 'local' }>> = {
-  reason: () => 'to be done',
+  reason: ({ done }) => (done === undefined ? 'to be done' : done ? undefined : 'not done'),
   shell: () => {
     throw new Error('local work has no shell text');
   },

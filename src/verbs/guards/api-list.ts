@@ -3,7 +3,7 @@ import { SlipwayError } from '../../base/errors.ts';
 import { sh } from '../../base/quote.ts';
 import { KUBECTL } from '../../components/topology.ts';
 import type { Runner } from '../../remote/runner.ts';
-import { readAnswer } from '../../view/answer.ts';
+import { readAnswer } from '../../kube/answer.ts';
 
 /** Keeps a page of large pods well below the output limit of a script. */
 const PAGE_SIZE = '100';

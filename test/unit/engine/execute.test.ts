@@ -192,7 +192,7 @@ describe('a step that fails', () => {
       'no bytes',
       'HTTP 404',
     ],
-    ['nobody', undefined, 'nobody handles the local task fetch', ''],
+    ['nobody', undefined, 'the local task fetch has no handler', ''],
   ])('on this machine ends what needs it alone: %s', async (_, handler, message, evidence) => {
     const outcome = await play(
       [local('fetch'), step('a/1', 'echo a1 >>log'), step('a/2', 'echo a2 >>log', { needs: ['operator/fetch'] }), local('issue')],

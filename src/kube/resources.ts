@@ -1,0 +1,41 @@
+/** A resource type of the Kubernetes API. */
+export interface Resource {
+  /** `v1`, `apps/v1` */
+  apiVersion: string;
+  /** `pods`, `deployments` */
+  plural: string;
+}
+
+/** One object. Cluster-scoped objects have no namespace. */
+export interface ObjectRef {
+  resource: Resource;
+  namespace?: string | undefined;
+  name: string;
+}
+
+export const resources = {
+  configMaps: { apiVersion: 'v1', plural: 'configmaps' },
+  namespaces: { apiVersion: 'v1', plural: 'namespaces' },
+  nodes: { apiVersion: 'v1', plural: 'nodes' },
+  persistentVolumeClaims: { apiVersion: 'v1', plural: 'persistentvolumeclaims' },
+  persistentVolumes: { apiVersion: 'v1', plural: 'persistentvolumes' },
+  pods: { apiVersion: 'v1', plural: 'pods' },
+  secrets: { apiVersion: 'v1', plural: 'secrets' },
+  daemonSets: { apiVersion: 'apps/v1', plural: 'daemonsets' },
+  deployments: { apiVersion: 'apps/v1', plural: 'deployments' },
+  leases: { apiVersion: 'coordination.k8s.io/v1', plural: 'leases' },
+  podDisruptionBudgets: { apiVersion: 'policy/v1', plural: 'poddisruptionbudgets' },
+} as const satisfies Record<string, Resource>;
+
+/** The URL path of an object, or without a name that of its collection. */
+export function pathOf({ resource, namespace, name }: Omit<ObjectRef, 'name'> & { name?: string }): string {
+  const root = resource.apiVersion.includes('/') ? 'apis' : 'api';
+  const segments = [...(namespace === undefined ? [] : ['namespaces', namespace]), resource.plural, ...(name === undefined ? [] : [name])];
+  return `/${root}/${resource.apiVersion}/${segments.map(encodeURIComponent).join('/')}`;
+}
+
+/** The resource as kubectl takes it, with version and group, so that no custom resource of the same name can match. */
+export function kubectlNameOf({ apiVersion, plural }: Resource): string {
+  const [version, group = ''] = apiVersion.split('/').toReversed();
+  return `${plural}.${version!}.${group}`;
+}
