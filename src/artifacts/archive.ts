@@ -141,7 +141,7 @@ async function zstd(
   throw programMissing('zstd');
 }
 
-export function programMissing(name: 'tar' | 'zstd'): SlipwayError {
+export function programMissing(name: 'zstd'): SlipwayError {
   return new SlipwayError(`The program ${name} is not installed on this machine`, {
     code: 'ARTIFACT_TOOL_MISSING',
     category: 'failed',

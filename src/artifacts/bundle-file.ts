@@ -8,7 +8,7 @@ import { codeOf, SlipwayError, messageOf } from '../base/errors.ts';
 import { formats, refuseNewer } from '../formats/versions.ts';
 import { formatLock } from './lock-file.ts';
 import { lockedArtefactSchema, plainName, sha256 } from './schema.ts';
-import { BLOCK, bytesOf, header, padded, tar, type Bytes, type TarEntry } from './tar.ts';
+import { BLOCK, bytesOf, header, padded, tar, type Bytes } from './tar.ts';
 import type { LockedArtefact } from './types.ts';
 
 /** A file in a bundle: the archive of one artefact. */
@@ -91,13 +91,13 @@ export async function checkEveryByte(path: string, { onBytes, signal }: ReadOpti
       onBytes?.((done += (chunk as Buffer).length), total);
     }
   };
-  const exactly = async (from: number, wanted: Buffer, what: string): Promise<void> => {
+  const exactly = async (from: number, wanted: Uint8Array, what: string): Promise<void> => {
     const chunks: Buffer[] = [];
     await piece(from, from + wanted.length, (chunk) => chunks.push(chunk));
     if (!Buffer.concat(chunks).equals(wanted)) throw bundleInvalid(path, `${what} is damaged, near byte ${from}`);
   };
-  for (const { name, start, end: stop, paddedEnd, entry, sha256: wanted } of expected) {
-    await exactly(start - BLOCK, header(entry), `the header of ${name}`);
+  for (const { name, start, end: stop, paddedEnd, sha256: wanted } of expected) {
+    await exactly(start - BLOCK, await header({ name, mode: MODE, size: stop - start }), `the header of ${name}`);
     const hash = createHash('sha256');
     await piece(start, stop, (chunk) => void hash.update(chunk));
     const got = hash.digest('hex');
@@ -110,7 +110,6 @@ export async function checkEveryByte(path: string, { onBytes, signal }: ReadOpti
 
 interface Place extends MemberRange {
   paddedEnd: number;
-  entry: TarEntry;
 }
 
 /** The layout follows from the contents alone. */
@@ -120,8 +119,7 @@ function ranges({ members }: Contents, headEnd: number): Place[] {
     const start = at + BLOCK;
     const end = start + member.size;
     at = start + padded(member.size);
-    const entry = { name: member.name, mode: MODE, content: { size: member.size, read: () => bytesOf('').read() } };
-    return { ...member, start, end, paddedEnd: at, entry };
+    return { ...member, start, end, paddedEnd: at };
   });
 }
 
@@ -136,10 +134,13 @@ async function readHead(path: string): Promise<{ contents: Contents; end: number
     };
     const first = await read(0, BLOCK);
     const size = Number.parseInt(first.toString('latin1', 124, 135), 8);
-    if (!Number.isInteger(size) || size > CONTENTS_LIMIT) throw bundleInvalid(path, 'it has no valid bundle header');
+    if (!(size >= 0 && size <= CONTENTS_LIMIT)) throw bundleInvalid(path, 'it has no valid bundle header');
     const text = await read(BLOCK, padded(size));
-    const content = bytesOf(text.subarray(0, size));
-    if (!first.equals(header({ name: CONTENTS, mode: MODE, content })) || text.length !== padded(size) || text.subarray(size).some(Boolean))
+    if (
+      !first.equals(await header({ name: CONTENTS, mode: MODE, size })) ||
+      text.length !== padded(size) ||
+      text.subarray(size).some(Boolean)
+    )
       throw bundleInvalid(path, 'it has no valid bundle header');
     return { contents: parseContents(text.toString('utf8', 0, size), path), end: BLOCK + padded(size) };
   } catch (error) {

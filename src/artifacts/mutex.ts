@@ -1,47 +1,45 @@
-import { randomUUID } from 'node:crypto';
-import { mkdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { codeOf } from '../base/errors.ts';
-import { unlessMissing } from '../base/files.ts';
+import { isCode } from '../base/errors.ts';
 
 export interface MutexOptions {
-  /** Called once when another process, or another call, is ahead. */
+  /** Called once if another process or call holds the lock. */
   onWaiting?: (() => void) | undefined;
   signal?: AbortSignal | undefined;
 }
 
-const BEAT_MS = 5_000;
+const REFRESH_MS = 5_000;
 const STALE_MS = 30_000;
+const RETRY_MS = 200;
 
 /**
- * Runs `body` while no other process of this machine that uses the same path does, to save doing the same work twice. A holder that
- * died is overtaken after 30 s. Two holders at once are thereby possible, and harmless: the cache itself needs no lock.
+ * Runs `body` while holding the lock `PATH.lock`, so that two processes do not do the same work. The lock of a killed or suspended holder is taken over
+ * after 30 s. Two holders at once are therefore possible, and harmless: the cache is consistent without a lock.
  */
-export async function withMutex<T>(path: string, { onWaiting, signal }: MutexOptions, body: () => Promise<T>): Promise<T> {
-  const owner = randomUUID();
-  await mkdir(dirname(path), { recursive: true });
-  for (let waited = false; !(await take(path, owner)); waited = true) {
-    if (!waited) onWaiting?.();
-    await sleep(200, undefined, signal ? { signal } : {});
-  }
-  const beat = setInterval(() => void utimes(path, new Date(), new Date()).catch(() => undefined), BEAT_MS);
+export async function withMutex<T>(path: string, options: MutexOptions, body: () => Promise<T>): Promise<T> {
+  const release = await acquire(path, options);
   try {
     return await body();
   } finally {
-    clearInterval(beat);
-    if ((await unlessMissing(readFile(path, 'utf8'))) === owner) await rm(path, { force: true });
+    await release().catch((error: unknown) => {
+      // The lock was taken over.
+      if (!isCode(error, 'ERELEASED', 'ENOTACQUIRED')) throw error;
+    });
   }
 }
 
-async function take(path: string, owner: string): Promise<boolean> {
-  try {
-    await writeFile(path, owner, { flag: 'wx' });
-    return true;
-  } catch (error) {
-    if (codeOf(error) !== 'EEXIST') throw error;
+async function acquire(path: string, { onWaiting, signal }: MutexOptions): Promise<() => Promise<void>> {
+  // Loading it installs signal handlers, which only a run that fetches needs.
+  const { default: lockfile } = await import('proper-lockfile');
+  await mkdir(dirname(path), { recursive: true });
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await lockfile.lock(path, { realpath: false, stale: STALE_MS, update: REFRESH_MS, onCompromised: () => undefined });
+    } catch (error) {
+      if (!isCode(error, 'ELOCKED')) throw error;
+    }
+    if (attempt === 0) onWaiting?.();
+    await sleep(RETRY_MS, undefined, { signal });
   }
-  const stats = await unlessMissing(stat(path));
-  if (stats && Date.now() - stats.mtimeMs > STALE_MS) await rm(path, { force: true });
-  return false;
 }

@@ -190,7 +190,7 @@ export function createStore({ cacheDirectory, source, lockPath, lockedOnly = fal
     const { onProgress, signal } = options;
     const onWaiting = (): void => missing.forEach(({ artefact }) => onProgress?.({ artefact, state: 'waiting' }));
     await makeCache(cacheDirectory);
-    await withMutex(join(cacheDirectory, 'fetch.lock'), { onWaiting, signal }, async () => {
+    await withMutex(join(cacheDirectory, 'fetching'), { onWaiting, signal }, async () => {
       // Whoever was ahead of us may have fetched the same.
       for (const [artefact, entry] of await lookFor(missing)) found.set(artefact, entry);
       const still = missing.filter(({ artefact }) => !found.has(artefact));

@@ -1,97 +1,102 @@
-import { realpath, stat } from 'node:fs/promises';
-import { join } from 'node:path';
-import { Transform } from 'node:stream';
+import { writeFile } from 'node:fs/promises';
+import { join, posix } from 'node:path';
+import { PassThrough, type Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip } from 'node:zlib';
-import { ExecaError, execa } from 'execa';
+import { execa } from 'execa';
 import { isCode, isSlipwayError } from '../base/errors.ts';
-import { unlessMissing } from '../base/files.ts';
 import { programMissing } from './archive.ts';
 import { isDiskError } from './files.ts';
+import { tarEntries } from './tar.ts';
 import type { Archive } from './types.ts';
 
-/** What no artefact comes near: the largest has 200 MB. Whoever sends more wants to fill the disk. */
+/** Protects the disk from a hostile server. The largest artifact has 200 MB. */
 export const SIZE_LIMIT = 2 * 2 ** 30;
 
 export interface UnpackRequest {
   compression: Archive['compression'];
-  /** Empty, and on this machine's disk. */
+  /** An empty local directory. */
   directory: string;
-  /** Name to path in the archive, of what is wanted of it. */
+  /** The files to extract: a name for each, and its path in the archive. */
   members: Readonly<Record<string, string>>;
   signal?: AbortSignal | undefined;
-  /** Bytes of what is unpacked, at most. Default: SIZE_LIMIT. */
+  /** The most bytes that the archive may decompress to. Default: SIZE_LIMIT. */
   limit?: number | undefined;
 }
 
 /**
- * Unpacks a tar that somebody else made, and returns where its members are: plain files that lie where they seem to, and no larger than the limit.
- * Rejects with what is wrong in a few words, or with what `isOurFault`.
+ * Extracts the requested regular files from an untrusted tar, and returns their paths by name. Nothing else is written, and no path comes from the archive.
+ * Rejects with a short description of what is wrong with the archive, or with an error for which `isOurFault` is true.
  */
 export async function unpack(archive: AsyncIterable<Uint8Array>, request: UnpackRequest): Promise<Record<string, string>> {
-  const { compression, directory, members, signal, limit = SIZE_LIMIT } = request;
-  const cancel = signal ? { cancelSignal: signal } : {};
-  const tar = execa('tar', ['-xf', '-', '-C', directory, '--no-same-owner'], { env: { LC_ALL: 'C' }, ...cancel });
-  const work: Promise<unknown>[] = [];
-  if (compression === 'gzip') work.push(pipeline(archive, createGunzip(), limited(limit), tar.stdin));
-  else {
-    const zstd = execa('zstd', ['-dcq'], { buffer: { stdout: false }, ...cancel });
-    work.push(pipeline(zstd.stdout, limited(limit), tar.stdin), zstd, pipeline(archive, zstd.stdin));
-  }
-  // All of them: whoever removes the directory after a failure must not meet a program that still writes there.
-  const results = await Promise.allSettled([...work, tar]);
-  const failures = results.flatMap((result) =>
-    result.status === 'rejected' && !isHangUp(result.reason) ? [explained(result.reason)] : [],
+  const { output, work } = decompress(archive, request);
+  const extracting = extractMembers(limited(output, request.limit ?? SIZE_LIMIT), request).finally(() => output.destroy());
+  // Everything must have ended before the caller removes the directory.
+  const results = await Promise.allSettled([...work, extracting]);
+  request.signal?.throwIfAborted();
+  const failures = results.flatMap((result): unknown[] =>
+    result.status === 'rejected' && !isHangUp(result.reason) ? [result.reason] : [],
   );
   if (failures.length > 0) throw failures.find(isOurFault) ?? failures[0];
-
-  const root = await realpath(directory);
-  const files: Record<string, string> = {};
-  for (const [name, member] of Object.entries(members)) {
-    const path = join(root, member);
-    const real = await unlessMissing(realpath(path));
-    if (real === undefined) throw new Error(`it has no ${member}`);
-    const entry = await stat(real);
-    if (real !== path || !entry.isFile()) throw new Error(`${member} is not a regular file`);
-    if (entry.size > limit) throw tooLarge(limit);
-    files[name] = path;
-  }
-  return files;
+  return extracting;
 }
 
-/** Whether `unpack` failed for this machine's disk or a program that it lacks (ARTIFACT_TOOL_MISSING), and not for the archive. */
+/** Whether `unpack` failed because of this machine's disk or a missing program (ARTIFACT_TOOL_MISSING), rather than the archive. */
 export function isOurFault(error: unknown): boolean {
   return isDiskError(error) || isSlipwayError(error);
 }
 
-/** tar tells of a full disk in words alone; GNU's, when a part still fitted, in words of its own. */
-const NO_ROOM = /^.*(No space left on device|Dis[kc] quota exceeded|Wrote only \d+ of \d+ bytes)$/im;
-const NO_ROOM_ERRNO = 'ENOSPC';
-
-function explained(error: unknown): unknown {
-  if (!(error instanceof ExecaError)) return error;
-  if (error.code === 'ENOENT') return programMissing(error.command.startsWith('tar') ? 'tar' : 'zstd');
-  const [said] = NO_ROOM.exec(String(error.stderr)) ?? [];
-  return said === undefined ? error : Object.assign(new Error(said, { cause: error }), { code: NO_ROOM_ERRNO });
+function decompress(
+  archive: AsyncIterable<Uint8Array>,
+  { compression, signal }: UnpackRequest,
+): { output: Readable; work: Promise<unknown>[] } {
+  const output = new PassThrough();
+  if (compression === 'gzip') return { output, work: [pipeline(archive, createGunzip(), output, { signal })] };
+  // Node.js 20 has no zstd of its own.
+  const zstd = execa('zstd', ['-dcq'], { buffer: { stdout: false }, ...(signal && { cancelSignal: signal }) });
+  const exited = zstd.catch((error: unknown) => {
+    throw isCode(error, 'ENOENT') ? programMissing('zstd') : error;
+  });
+  return { output, work: [pipeline(archive, zstd.stdin), exited, pipeline(zstd.stdout, output)] };
 }
 
-/** Whether somebody only stopped because the next in the row did; that one says why. */
+async function extractMembers(tar: AsyncIterable<Uint8Array>, { directory, members }: UnpackRequest): Promise<Record<string, string>> {
+  const wanted = Object.values(members).map(normalized);
+  const extracted = new Map<string, string>();
+  for await (const { header, content } of tarEntries(tar)) {
+    const name = normalized(header.name);
+    const isWanted = wanted.includes(name);
+    const shadowed = header.type === 'directory' ? undefined : wanted.find((member) => member.startsWith(`${name}/`));
+    if (shadowed !== undefined || (isWanted && header.type !== 'file')) throw new Error(`${shadowed ?? name} is not a regular file`);
+    if (isWanted) {
+      const path = join(directory, `${wanted.indexOf(name)}-${posix.basename(name)}`);
+      await writeFile(path, content, { mode: (header.mode & 0o755) | 0o600 });
+      extracted.set(name, path);
+    } else if (header.type !== 'directory') for await (const _ of content);
+  }
+  return Object.fromEntries(
+    Object.entries(members).map(([name, member]) => {
+      const path = extracted.get(normalized(member));
+      if (path === undefined) throw new Error(`it has no ${member}`);
+      return [name, path];
+    }),
+  );
+}
+
+/** `./bin/tool` and `bin/tool/` are both `bin/tool`. */
+const normalized = (path: string): string => posix.normalize(path).replace(/\/$/, '');
+
+async function* limited(chunks: AsyncIterable<Uint8Array>, limit: number): AsyncGenerator<Uint8Array> {
+  let size = 0;
+  for await (const chunk of chunks) {
+    size += chunk.length;
+    if (size > limit) throw new Error(`it unpacks to more than ${limit} bytes`);
+    yield chunk;
+  }
+}
+
+/** Whether a stage of the pipeline failed only because a later one stopped, which has the real error. */
 function isHangUp(error: unknown): boolean {
   const signal = typeof error === 'object' && error !== null && 'signal' in error ? error.signal : undefined;
-  return signal === 'SIGPIPE' || isCode(error, 'EPIPE', 'ERR_STREAM_PREMATURE_CLOSE');
-}
-
-function limited(limit: number): Transform {
-  let size = 0;
-  return new Transform({
-    transform(chunk: Buffer, _encoding, next) {
-      size += chunk.length;
-      if (size > limit) next(tooLarge(limit));
-      else next(undefined, chunk);
-    },
-  });
-}
-
-function tooLarge(limit: number): Error {
-  return new Error(`it unpacks to more than ${limit} bytes`);
+  return signal === 'SIGPIPE' || isCode(error, 'EPIPE', 'ERR_STREAM_PREMATURE_CLOSE', 'ABORT_ERR');
 }

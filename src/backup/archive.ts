@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
+import { buffer } from 'node:stream/consumers';
 import * as z from 'zod';
-import { BLOCK, bytesOf, header, padded, tar, type Bytes } from '../artifacts/tar.ts';
+import { bytesOf, tar, tarEntries, type Bytes, type ReadEntry } from '../artifacts/tar.ts';
 import { sha256Of } from '../base/digest.ts';
 import { SlipwayError, isSlipwayError, messageOf } from '../base/errors.ts';
 import { formats, refuseNewer, versionIn } from '../formats/versions.ts';
@@ -15,8 +16,6 @@ export const SNAPSHOT = 'snapshot.db';
 /** In a backup that a host has made by itself: what the operator keeps, in a file of the same form that the host cannot open. */
 export const STATE_COPY = 'state.age';
 const MODE = 0o600;
-/** Where a tar's header has its checksum; before it are name, mode, owner, size and time. */
-const CHECKSUM = 148;
 /** What a manifest of a thousand files would not reach. */
 const MANIFEST_LIMIT = 1 << 20;
 
@@ -137,10 +136,10 @@ async function readAll(source: Sealed, keys: Keys): Promise<Pick<Backup, 'manife
     const { name } = part.file;
     if (name === SNAPSHOT) for await (const _ of part.content);
     else if (name === STATE_COPY) {
-      const copy = await readCopy(`${source.path} (${name})`, await collected(part.content), keys);
+      const copy = await readCopy(`${source.path} (${name})`, await buffer(part.content), keys);
       if (copy.manifest.id !== manifest.id) throw damaged(source.path, `${name} belongs to another cluster`);
       for (const [inner, bytes] of copy.files) files.set(inner, bytes);
-    } else files.set(name, await collected(part.content));
+    } else files.set(name, await buffer(part.content));
   }
   if (!manifest) throw damaged(source.path, 'it has no files');
   return { manifest, files, key };
@@ -160,43 +159,47 @@ interface Part {
   content: AsyncIterable<Uint8Array>;
 }
 
-/** The files in order. What the tar has must follow from the manifest, byte for byte. */
+/** The files in order. The archive must hold exactly the files that its manifest lists. */
 async function* parts(whole: Sealed, key: FileKey): AsyncGenerator<Part> {
   const { path } = whole;
-  const source = reader(await decrypted(whole, key), path);
-  const exactly = async (wanted: Buffer, what: string): Promise<void> => {
-    if (!(await source.bytes(wanted.length)).equals(wanted)) throw damaged(path, `${what} is invalid`);
-  };
-  const manifest = await readManifest(source, path);
-  for (const file of manifest.files) {
-    const wanted = header({ name: file.name, mode: MODE, content: { size: file.size, read: bytesOf('').read } });
-    // Programs that write tars differ in what follows, which says nothing of a plain file.
-    if (!(await source.bytes(BLOCK)).subarray(0, CHECKSUM).equals(wanted.subarray(0, CHECKSUM)))
-      throw damaged(path, `the header of ${file.name} is invalid`);
-    const hash = createHash('sha256');
-    yield {
-      manifest,
-      file,
-      content: (async function* () {
-        for await (const chunk of source.take(file.size)) {
-          hash.update(chunk);
-          yield chunk;
-        }
-        if (hash.digest('hex') !== file.sha256) throw damaged(path, `${file.name} does not match the digest in the manifest`);
-      })(),
-    };
-    await exactly(Buffer.alloc(padded(file.size) - file.size), `the space after ${file.name}`);
+  let manifest: Manifest | undefined;
+  let count = 0;
+  for await (const entry of orDamaged(tarEntries(await decrypted(whole, key)), path)) {
+    if (!manifest) {
+      manifest = await readManifest(entry, path);
+      continue;
+    }
+    const file = manifest.files[count++];
+    if (!file) throw damaged(path, 'it has trailing data');
+    const { name, type, size } = entry.header;
+    if (name !== file.name || type !== 'file' || size !== file.size) throw damaged(path, `the header of ${file.name} is invalid`);
+    yield { manifest, file, content: verified(entry.content, file, path) };
   }
-  await exactly(Buffer.alloc(2 * BLOCK), 'the end');
-  if (!(await source.ended())) throw damaged(path, 'it has trailing data');
+  if (!manifest || count < manifest.files.length) throw damaged(path, 'it ends too early');
 }
 
-async function readManifest(source: Reader, path: string): Promise<Manifest> {
-  const first = await source.bytes(BLOCK);
-  const size = Number.parseInt(first.toString('latin1', 124, 135), 8);
+async function* verified(content: AsyncIterable<Uint8Array>, file: BackupFile, path: string): AsyncGenerator<Uint8Array> {
+  const hash = createHash('sha256');
+  for await (const chunk of orDamaged(content, path)) {
+    hash.update(chunk);
+    yield chunk;
+  }
+  if (hash.digest('hex') !== file.sha256) throw damaged(path, `${file.name} does not match the digest in the manifest`);
+}
+
+/** Reports a failure to decrypt or parse the archive as BACKUP_DAMAGED. */
+async function* orDamaged<T>(source: AsyncIterable<T>, path: string): AsyncGenerator<T> {
+  try {
+    yield* source;
+  } catch (cause) {
+    throw damaged(path, 'it was cut short, or changed since it was written', cause);
+  }
+}
+
+async function readManifest({ header, content }: ReadEntry, path: string): Promise<Manifest> {
   const foreign = (cause?: unknown): SlipwayError => damaged(path, 'it has no valid Slipway backup header', cause);
-  if (!first.toString('latin1').startsWith(`${MANIFEST}\0`) || !(size <= MANIFEST_LIMIT)) throw foreign();
-  const text = (await source.bytes(padded(size))).toString('utf8', 0, size);
+  if (header.name !== MANIFEST || header.type !== 'file' || header.size > MANIFEST_LIMIT) throw foreign();
+  const text = (await buffer(orDamaged(content, path))).toString();
   let document: unknown;
   try {
     document = JSON.parse(text);
@@ -207,43 +210,4 @@ async function readManifest(source: Reader, path: string): Promise<Manifest> {
   const { data, error } = manifestSchema.safeParse(document);
   if (!data) throw damaged(path, z.prettifyError(error), error);
   return data;
-}
-
-interface Reader {
-  /** So many bytes as one buffer. */
-  bytes(count: number): Promise<Buffer>;
-  /** The same as they come. */
-  take(count: number): AsyncIterable<Uint8Array>;
-  ended(): Promise<boolean>;
-}
-
-function reader(source: AsyncIterable<Uint8Array>, path: string): Reader {
-  const chunks = source[Symbol.asyncIterator]();
-  let rest: Uint8Array = Buffer.alloc(0);
-  const more = async (): Promise<boolean> => {
-    while (rest.length === 0) {
-      const next = await chunks.next().catch((cause: unknown) => {
-        throw damaged(path, 'it was cut short, or changed since it was written', cause);
-      });
-      if (next.done) return false;
-      rest = next.value;
-    }
-    return true;
-  };
-  async function* take(count: number): AsyncGenerator<Uint8Array> {
-    for (let left = count; left > 0;) {
-      if (!(await more())) throw damaged(path, 'it ends too early');
-      const chunk = rest.subarray(0, left);
-      rest = rest.subarray(chunk.length);
-      left -= chunk.length;
-      yield chunk;
-    }
-  }
-  return { take, bytes: (count) => collected(take(count)), ended: async () => !(await more()) };
-}
-
-async function collected(content: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of content) chunks.push(chunk);
-  return Buffer.concat(chunks);
 }

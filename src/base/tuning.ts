@@ -1,22 +1,22 @@
 import { setFlagsFromString } from 'node:v8';
 
 /**
- * The optimising compiler is for code that runs for long, such as the cipher of a backup: in a run of seconds it takes up to a third of the processor time,
- * for functions that have done their work when it is ready. Thirty times the default.
+ * Starts the optimizing compiler thirty times later than by default: in a run of seconds, most functions have finished before their optimized code is
+ * ready. Without it, `bench:plan` at 500 hosts takes about a third more CPU time.
  */
-const optimiseLate = { inBytecodes: '--interrupt-budget=4000000', inCalls: '--invocation-count-for-turbofan=100000' };
+const optimizeLate = { inBytecodes: '--interrupt-budget=4000000', inCalls: '--invocation-count-for-turbofan=100000' };
 
-/** The heap is collected when it holds twice what was alive the last time. By default that is up to four times: more than 1 GiB for a thousand hosts. */
+/** Collects the heap when it has doubled, instead of at up to four times its live size. Without it, `bench:plan` at 500 hosts needs a quarter more memory. */
 const collectEarly = '--heap-growing-percent=100';
 
-/** For the lines of Node.js that they were tried with (`node --v8-options`): one that does not know a flag complains. */
+/** By the major versions of Node.js that they were tested with (`node --v8-options`), because V8 prints an error for an unknown flag. */
 const tunings = [
-  { lines: [20], flags: [optimiseLate.inBytecodes, collectEarly] },
-  { lines: [22, 24, 26], flags: [optimiseLate.inCalls, collectEarly] },
+  { majors: [20], flags: [optimizeLate.inBytecodes, collectEarly] },
+  { majors: [22, 24, 26], flags: [optimizeLate.inCalls, collectEarly] },
 ];
 
-/** V8's defaults are those of a server. To be called when the modules are loaded: Node.js has its own compiled in advance for the default flags alone. */
+/** V8's defaults suit a server. Call this after modules are loaded: the precompiled code of Node.js itself is valid only for the default flags. */
 export function tuneV8(): void {
-  const known = tunings.find(({ lines }) => lines.includes(parseInt(process.versions.node)));
+  const known = tunings.find(({ majors }) => majors.includes(parseInt(process.versions.node)));
   for (const flag of known?.flags ?? []) setFlagsFromString(flag);
 }

@@ -2,7 +2,6 @@ import { constants } from 'node:os';
 import { Readable } from 'node:stream';
 import { messageOf, type SlipwayError } from '../base/errors.ts';
 import { remoteError } from './errors.ts';
-import { collectSent } from './garbage.ts';
 import { lineSplitter, outputBudget, outputLimit, textCollector, type OutputLimit } from './output.ts';
 import type { RunnerStats, RunOptions, RunResult } from './runner.ts';
 import { markedOutput, outputEnd, scriptInput, type OutputEnd, type Started } from './script.ts';
@@ -162,16 +161,12 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
   /** Ends the wait for a chunk: that ssh2 will never take it, it does not tell. */
   let stopWaiting = (): void => {};
   let isClosed = false;
-  /**
-   * Takes a chunk when ssh2 has made packets of the one before. It would have 2 MiB wait behind its window: long enough to outlive the collections that are to
-   * free them (see collectSent).
-   */
+  /** Takes the next chunk only after ssh2 has sent the previous one, because a generator may reuse its buffer. */
   async function feed(): Promise<void> {
     for await (const chunk of inputChunks()) {
       if (isClosed) return;
       active = performance.now();
       stats.bytesSent += chunk.length;
-      collectSent(chunk.length);
       await new Promise<void>((resolve) => channel.write(chunk, (stopWaiting = () => resolve())));
     }
     channel.end();

@@ -16,7 +16,6 @@ import { awaitedVerdict, verdictOf } from './password-trials.ts';
 import { socketTo } from './socket.ts';
 import type { Target } from './target.ts';
 import { tunnel } from './tunnel.ts';
-import { narrowingWindows, type Outgoing } from './window.ts';
 
 /** A command's streams: reading gives its standard output, writing its standard input. Emits `exit` and `close`. */
 export interface Channel extends Duplex {
@@ -221,7 +220,6 @@ function link(target: Target, ssh: NodeSSH, { socket, via, keepalive }: DialOpti
   client.on('end', () => lose());
   via?.onLost(lose);
   whenSilent(socket, keepalive, () => lose(new Error('Keepalive timeout')));
-  const narrow = narrowingWindows();
 
   return {
     target,
@@ -229,12 +227,10 @@ function link(target: Target, ssh: NodeSSH, { socket, via, keepalive }: DialOpti
     exec: (command, attach) =>
       new Promise((resolve, reject) => {
         if (gone !== undefined) return reject(gone);
-        const asked = performance.now();
         try {
           // Not execCommand: it decodes chunk by chunk, which breaks characters, and keeps all output in memory.
           client.exec(command, (error, channel) => {
             if (error !== undefined) return reject(gone ?? error);
-            narrow(channel.outgoing as Outgoing, performance.now() - asked);
             resolve(attach(channel));
           });
         } catch (error) {

@@ -73,6 +73,9 @@ export const packageRooms = {
   '@inquirer/core': 'cli',
   inquirer: 'cli',
   listr2: 'cli',
+  'proper-lockfile': 'artifacts',
+  'tar-stream': 'artifacts',
+  undici: 'artifacts',
   zx: undefined,
 };
 

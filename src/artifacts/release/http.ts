@@ -1,12 +1,8 @@
-import http from 'node:http';
-import https from 'node:https';
-import { isIP, type Socket } from 'node:net';
-import { unescape } from 'node:querystring';
-import { connect as connectTls } from 'node:tls';
-import { codeOf, isAbort, reworded, SlipwayError, isSlipwayError, messageOf } from '../../base/errors.ts';
-import { patienceWithAddresses } from '../../base/patience.ts';
-import { isDiskError } from '../files.ts';
+import { reworded, isSlipwayError } from '../../base/errors.ts';
 import { proxyFor } from './proxy.ts';
+import { statusError, unreachable, wrap, type Reply } from './reply.ts';
+
+export { basicLogin, statusError, unreachable, wrap, type Reply } from './reply.ts';
 
 export interface RequestOptions {
   headers?: Readonly<Record<string, string>> | undefined;
@@ -19,12 +15,6 @@ export interface RequestOptions {
   pausesMs?: readonly number[] | undefined;
 }
 
-export interface Reply {
-  status: number;
-  headers: http.IncomingHttpHeaders;
-  body: http.IncomingMessage;
-}
-
 const REDIRECTS = 10;
 
 /**
@@ -32,11 +22,15 @@ const REDIRECTS = 10;
  * ARTIFACT_SOURCE_UNREACHABLE (unreachable), ENVIRONMENT_INVALID (usage) or ABORTED (aborted).
  */
 export async function get(address: string, options: RequestOptions = {}): Promise<Reply> {
+  const { signal, environment = process.env, idleMs = 30_000 } = options;
+  // undici is large, and a run with a warm cache makes no request.
+  const { send } = await import('./request.ts');
   const first = new URL(address);
   let url = first;
   let headers: Record<string, string> = { 'user-agent': 'slipway', ...options.headers };
+  // Redirects are followed here: each may need another proxy, and none may leave HTTPS.
   for (let hop = 0; hop <= REDIRECTS; hop++) {
-    const reply = await send(url, { ...options, headers }).catch((error: unknown) => {
+    const reply = await send(url, { headers, proxy: proxyFor(url, environment), idleMs, signal }).catch((error: unknown) => {
       throw url.host === first.host ? error : afterRedirect(error, first, url);
     });
     const { location } = reply.headers;
@@ -52,7 +46,7 @@ export async function get(address: string, options: RequestOptions = {}): Promis
   throw unreachable(url, 'it redirects too often');
 }
 
-/** Whoever named a mirror does not expect to hear of another site. */
+/** Explains how a request to a mirror came to fail at another site. */
 function afterRedirect(error: unknown, from: URL, to: URL): unknown {
   if (!isSlipwayError(error) || error.code !== 'ARTIFACT_SOURCE_UNREACHABLE') return error;
   return reworded(error, {
@@ -81,138 +75,3 @@ export async function readText(url: URL, { body }: Reply, limit = 4 << 20): Prom
   }
   return Buffer.concat(chunks).toString();
 }
-
-/** 5xx and 429 may pass by themselves, other statuses are an answer. */
-export function statusError(address: string, { status, headers, body }: Reply): SlipwayError {
-  body.resume();
-  if ([403, 429].includes(status) && headers['x-ratelimit-remaining'] === '0') return rateLimited(new URL(address), headers);
-  if (status >= 500 || status === 429) return unreachable(new URL(address), `it answered ${status}`);
-  return new SlipwayError(`${address} answered ${status}`, {
-    code: 'ARTIFACT_NOT_FOUND',
-    category: 'failed',
-    hint: REFUSALS[status] ?? 'Check that the version exists there; on a mirror, that it has the layout HOST/PATH of the upstream sites.',
-  });
-}
-
-const LOGIN = 'If the mirror requires a login, set `user` next to its URL, and SLIPWAY_MIRROR_PASSWORD.';
-
-/** Hints by status. A bucket that may not be listed answers 403 for what it does not have. */
-const REFUSALS: Readonly<Record<number, string>> = {
-  401: LOGIN,
-  403: `Check that no proxy forbids the site, and that the version exists there. ${LOGIN}`,
-  407: 'The proxy requires a login: write it as http://USER:PASSWORD@HOST:PORT.',
-};
-
-/** https://docs.github.com/en/rest/using-the-rest-api/rate-limits-for-the-rest-api#exceeding-the-rate-limit */
-function rateLimited(url: URL, headers: Reply['headers']): SlipwayError {
-  const reset = new Date(Number(headers['x-ratelimit-reset']) * 1000);
-  const until = Number.isNaN(reset.getTime()) ? '' : ` until ${reset.toISOString().slice(11, 16)} UTC`;
-  return new SlipwayError(`${url.host} cannot be used: its rate limit for this address is used up${until}`, {
-    code: 'ARTIFACT_SOURCE_UNREACHABLE',
-    category: 'unreachable',
-    hint: "Run the same command again later, or `slipway artifacts lock` from another network. Keep cluster.lock: with it, GitHub's API is not asked.",
-    evidence: `${url.origin}${url.pathname}`,
-  });
-}
-
-/** What the network does to us, as one error; our own errors and those of our disk stay what they are. */
-export function wrap(url: URL, error: unknown): unknown {
-  if (isAbort(error)) return new SlipwayError('The download was interrupted', { code: 'ABORTED', category: 'aborted' });
-  if (isSlipwayError(error) || isDiskError(error)) return error;
-  // When all addresses of a name fail, there is only a code.
-  return unreachable(url, messageOf(error) || String(codeOf(error)), error);
-}
-
-/** What OpenSSL says of a certificate whose authority is not known here. */
-const UNTRUSTED = /SELF_SIGNED_CERT|^UNABLE_TO_(GET_ISSUER_CERT|VERIFY_LEAF_SIGNATURE)/;
-
-export function unreachable(url: URL, why: string, cause?: unknown): SlipwayError {
-  return new SlipwayError(`${url.host} cannot be used: ${why}`, {
-    code: 'ARTIFACT_SOURCE_UNREACHABLE',
-    category: 'unreachable',
-    hint: UNTRUSTED.test(codeOf(cause) ?? '')
-      ? 'If your proxy or mirror uses a private CA, set NODE_EXTRA_CA_CERTS to a PEM file with its certificate.'
-      : 'Check the network and HTTPS_PROXY; or set spec.artifacts.source to a mirror, a bundle, or go. Run the same command again: what was received is kept.',
-    // A proxy's URL may have its password in it.
-    evidence: `${url.origin}${url.pathname}${url.search}`,
-    cause,
-  });
-}
-
-async function send(url: URL, { headers, signal, environment = process.env, idleMs = 30_000 }: RequestOptions): Promise<Reply> {
-  const proxy = proxyFor(url, environment);
-  const tunnelled = proxy && url.protocol === 'https:';
-  try {
-    // Without an agent Node.js takes 80 for the usual port, and says so in the Host header.
-    const connection = tunnelled ? { createConnection: await tunnel(url, proxy, { signal, idleMs }), defaultPort: 443 } : {};
-    return await new Promise<Reply>((resolve, reject) => {
-      const common = { headers, ...limits(idleMs, signal) };
-      const request =
-        proxy && !tunnelled
-          ? clientFor(proxy).get({
-              ...address(proxy),
-              path: url.href,
-              ...common,
-              headers: { ...headers, host: url.host, ...authorization(proxy) },
-            })
-          : clientFor(url).get(url, { ...common, ...connection });
-      request.setTimeout(idleMs, () => request.destroy(new Error(`no byte for ${idleMs / 1000} s`)));
-      request.on('error', reject);
-      request.on('response', (body) => resolve({ status: body.statusCode ?? 0, headers: body.headers, body }));
-    });
-  } catch (error) {
-    throw wrap(proxy && !tunnelled ? proxy : url, error);
-  }
-}
-
-/** A TLS connection through the proxy (RFC 9110, 9.3.6). */
-async function tunnel(
-  url: URL,
-  proxy: URL,
-  { signal, idleMs }: { signal: AbortSignal | undefined; idleMs: number },
-): Promise<() => Socket> {
-  const authority = `${url.hostname}:${url.port || '443'}`;
-  const connected = new Promise<Socket>((resolve, reject) => {
-    const request = clientFor(proxy).request({
-      ...address(proxy),
-      method: 'CONNECT',
-      path: authority,
-      headers: { host: authority, ...authorization(proxy) },
-      ...limits(idleMs, signal),
-    });
-    request.on('connect', ({ statusCode }, socket) => {
-      if (statusCode === 200) return resolve(socket);
-      // A proxy may keep it open for another try, and with it this process.
-      socket.destroy();
-      reject(new Error(`the proxy answered ${statusCode} to CONNECT ${authority}`));
-    });
-    request.setTimeout(idleMs, () => request.destroy(new Error(`no byte for ${idleMs / 1000} s`)));
-    request.on('error', reject);
-    request.end();
-  });
-  const socket = await connected.catch((error: unknown) => {
-    throw wrap(proxy, error);
-  });
-  const { ca } = https.globalAgent.options;
-  return () => connectTls({ socket, ...address(url), ALPNProtocols: ['http/1.1'], ...(ca ? { ca } : {}) });
-}
-
-/** `setTimeout` of a request counts once it is connected; until then it would be the 5 s of Node.js's agent. */
-function limits(idleMs: number, signal: AbortSignal | undefined): http.RequestOptions {
-  return { timeout: idleMs, ...patienceWithAddresses(idleMs), ...(signal ? { signal } : {}) };
-}
-
-const clientFor = ({ protocol }: URL): typeof http | typeof https => (protocol === 'https:' ? https : http);
-
-/** Without a `servername` Node.js takes that of the Host header, which is not the proxy's. An address is none (RFC 6066, 3). */
-function address({ hostname, port, protocol }: URL): { host: string; port: number; servername: string } {
-  const host = hostname.replace(/^\[|\]$/g, '');
-  return { host, port: Number(port || (protocol === 'https:' ? 443 : 80)), servername: isIP(host) ? '' : host };
-}
-
-/** The value of a header with a login (RFC 7617). */
-export const basicLogin = (user: string, password: string): string => `Basic ${Buffer.from(`${user}:${password}`).toString('base64')}`;
-
-/** A percent sign that begins no escape stands for itself. */
-const authorization = ({ username, password }: URL): Record<string, string> =>
-  username ? { 'proxy-authorization': basicLogin(unescape(username), unescape(password)) } : {};

@@ -1,17 +1,14 @@
 import type { Writable } from 'node:stream';
 import { own, screen, widthOf } from '../writer.ts';
-import type { Room } from './picture.ts';
 
-/** The last lines of a terminal, drawn again and again in place. The cursor stays below them and is never hidden: nobody has to bring it back. */
+/** The last lines of a terminal, redrawn in place. The cursor stays below them and is never hidden, so an exit need not restore it. */
 export interface Place {
-  room(): Room;
+  size(): { columns: number; rows: number };
   draw(lines: readonly string[]): void;
   /** Writes text that stays, above the lines. */
   say(text: string): void;
   /** What is drawn stays; whatever comes next is below it. */
   leave(): void;
-  /** Calls back when the terminal has another size, until the returned function is called. */
-  onResize(callback: () => void): () => void;
 }
 
 const start = own('\r');
@@ -34,8 +31,9 @@ export function placeOn(out: Writable): Place {
   const put = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join('');
   return {
     // The last column stays free: some terminals break a line that fills it.
-    room: () => ({ columns: columns() - 1, rows: (terminal.rows || 24) - 1 }),
+    size: () => ({ columns: columns() - 1, rows: Math.max(1, (terminal.rows || 24) - 1) }),
     draw(lines) {
+      if (put(lines) === put(drawn)) return;
       out.write(`${takeAway()}${cutLines}${put(lines)}${breakLines}`);
       drawn = lines;
     },
@@ -43,9 +41,5 @@ export function placeOn(out: Writable): Place {
       out.write(`${takeAway()}${text}${cutLines}${put(drawn)}${breakLines}`);
     },
     leave: () => void (drawn = []),
-    onResize(callback) {
-      terminal.on('resize', callback);
-      return () => terminal.off('resize', callback);
-    },
   };
 }

@@ -3,25 +3,16 @@ import type { EngineEvent, Stage } from '../../engine/events.ts';
 import type { Plan } from '../../engine/plan.ts';
 import { painter } from '../style.ts';
 import { shown } from '../writer.ts';
-import { createBoard, type Board } from './board.ts';
-import { linesOf, rowLines, type Row } from './picture.ts';
+import type { View } from './layout.ts';
 import { placeOn } from './place.ts';
+import { planProgress } from './plan-progress.ts';
 import { runningSteps, stoppingText, type Renderer } from './renderer.ts';
-import { passing, reading, verifying, working, type Scene } from './scenes.ts';
+import { briefProgress, gatherProgress, verifyProgress, type StageProgress } from './stages.ts';
+import { showTaskList } from './task-list.ts';
 
-/** Often enough to follow, seldom enough to cost nothing. */
-const REDRAW_MS = 100;
-/** The clock goes on when nothing else does: who looks sees that it is not stuck. */
-const TICK_MS = 1000;
+const BRIEF_TITLES = { check: 'Checking', lock: 'Taking the locks' } as const;
 
-/** A scene that is drawn. */
-interface Shown {
-  scene: Scene;
-  board: Board;
-  draw(): void;
-}
-
-/** What happens, redrawn in place: each phase of the plan with how far it is, and each host with what it does. */
+/** Shows each stage of a run as a task list that is redrawn in place. */
 export function terminalRenderer(out: Writable, options: { color: boolean }): Renderer {
   const paint = painter(options.color);
   const place = placeOn(out);
@@ -29,81 +20,54 @@ export function terminalRenderer(out: Writable, options: { color: boolean }): Re
   let verb = '';
   let hosts: readonly string[] = [];
   let plan: Plan | undefined;
-  let current: Shown | undefined;
-  let over: Promise<void> = Promise.resolve();
+  let current: { progress: StageProgress; controller: AbortController } | undefined;
+  /** Lists are drawn one after the other; this resolves when the last has ended. */
+  let drawing: Promise<void> = Promise.resolve();
   let stopping = false;
-  let fault: { error: unknown } | undefined;
+  /** Errors while drawing. The next call throws the first. */
+  const faults: unknown[] = [];
 
-  /** What a timer or listr2 would hear of alone is told to whoever comes next. */
-  const safely = (work: () => void): void => {
-    try {
-      if (!fault) work();
-    } catch (error) {
-      fault = { error };
+  const progressOf = (stage: Stage, detail: string | undefined): StageProgress | undefined => {
+    switch (stage) {
+      case 'gather':
+        return gatherProgress(hosts);
+      case 'check':
+      case 'lock':
+        return briefProgress(detail === undefined ? BRIEF_TITLES[stage] : shown(capitalized(detail)));
+      case 'plan':
+        return undefined;
+      case 'run':
+        return plan && planProgress(plan);
+      case 'verify':
+        return verifyProgress({ reported: verb === 'verify' });
     }
   };
 
-  const close = (): Promise<void> => {
-    const ending = current?.board.end();
-    current = undefined;
-    over = over.then(() => ending);
-    return over;
+  const show = (progress: StageProgress | undefined): void => {
+    current?.controller.abort();
+    current = progress && { progress, controller: new AbortController() };
+    if (!current) return;
+    const { view, finalView } = current.progress;
+    const { signal } = current.controller;
+    const viewOrStopping = (): View => (stopping ? { ...view(), footer: [stoppingText(running.count())] } : view());
+    drawing = drawing
+      .then(() => showTaskList({ place, paint, view: viewOrStopping, finalView, signal }))
+      .catch((error: unknown) => void faults.push(error));
   };
 
-  const open = (sceneOn: (board: Board) => Scene): void => {
-    const before = close();
-    let rows: readonly Row[] = [];
-    let drawnAt = 0;
-    let due: NodeJS.Timeout | undefined;
-    let forget: (() => void) | undefined;
-    const draw = (): void => {
-      clearTimeout(due);
-      due = undefined;
-      drawnAt = performance.now();
-      // Nothing is drawn while what was there before has not ended.
-      if (!forget) return;
-      const picture = scene.now(rows);
-      safely(() => place.draw(linesOf(stopping ? { ...picture, total: stoppingText(running.count()) } : picture, place.room(), paint)));
-    };
-    const begin = (): void => {
-      const clock = setInterval(draw, TICK_MS).unref();
-      const unheard = place.onResize(draw);
-      forget = () => (clearInterval(clock), clearTimeout(due), unheard());
-    };
-    const end = (): void => {
-      forget?.();
-      const { rows: left, total } = scene.last(rows);
-      safely(() => place.draw(left.length === 0 ? [] : [...rowLines(left, place.room(), paint), ...(total === '' ? [] : ['', total])]));
-      place.leave();
-    };
-    const drawing = {
-      draw(now: readonly Row[], last: boolean): void {
-        rows = now;
-        if (last) return end();
-        if (!forget) begin();
-        if (performance.now() - drawnAt >= REDRAW_MS) draw();
-        else due ??= setTimeout(draw, REDRAW_MS).unref();
-      },
-    };
-    const board = createBoard(drawing, before);
-    const scene = sceneOn(board);
-    current = { scene, board, draw };
+  const throwFault = (): void => {
+    if (faults.length > 0) throw faults.splice(0)[0];
   };
 
-  const show = (stage: Stage, detail: string | undefined): void => {
-    if (stage === 'gather') open((board) => reading(board, hosts));
-    else if (stage === 'run' && plan) {
-      const made = plan;
-      open((board) => working(board, made));
-    } else if (stage === 'verify') open((board) => verifying(board, { reported: verb === 'verify' }));
-    else if (stage === 'check' || stage === 'lock')
-      open((board) => passing(board, detail === undefined ? passingTitles[stage] : shown(sentence(detail))));
-    else void close();
+  const close = async (): Promise<void> => {
+    show(undefined);
+    await drawing;
+    throwFault();
   };
 
   return {
     handle(event: EngineEvent) {
-      if (fault) throw fault.error;
+      throwFault();
       running.handle(event);
       if (event.code === 'run.started') ({ verb, hosts } = event);
       else if (event.code === 'plan.made') ({ plan } = event);
@@ -111,19 +75,16 @@ export function terminalRenderer(out: Writable, options: { color: boolean }): Re
         place.say(
           `${paint('yellow', 'warning')} ${event.host ? `${event.host}: ` : ''}${event.message}${event.hint ? paint('dim', ` (${event.hint})`) : ''}\n`,
         );
-      if (event.code === 'stage') show(event.stage, event.detail);
-      else current?.scene.handle(event);
+      if (event.code === 'stage') show(progressOf(event.stage, event.detail));
+      else current?.progress.handle(event);
     },
     stopping() {
       stopping = true;
-      if (current) current.draw();
-      else place.say(`${stoppingText(running.count())}\n`);
+      if (!current) place.say(`${stoppingText(running.count())}\n`);
     },
     settle: close,
     stop: close,
   };
 }
 
-const passingTitles = { check: 'Checking', lock: 'Taking the locks' } as const;
-
-const sentence = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);
+const capitalized = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1);

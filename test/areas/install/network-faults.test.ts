@@ -39,7 +39,7 @@ describe('an install over lines that break', () => {
     );
     try {
       // The first host that the display shows at work has most left to do.
-      const atWork = /^(cp-1|w-1) +(?!waiting for other hosts|done|stopped)\S/m;
+      const atWork = /^ {2}(cp-1|w-1) {2,}\S/m;
       const host = atWork.exec(await terminal.until(atWork))![1]!;
       lines.of(host).reset();
       const screen = await terminal.until(/exit code \d+/);

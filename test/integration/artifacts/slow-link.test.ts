@@ -1,7 +1,6 @@
 import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import dns from 'node:dns';
 import { once } from 'node:events';
-import http from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { getText } from '../../../src/artifacts/release/http.ts';
@@ -29,14 +28,13 @@ afterEach(async () => {
   await once(server, 'exit');
 });
 
-test('a connection may take longer than the agent of Node.js would wait', async () => {
-  const usual = http.globalAgent;
-  http.globalAgent = new http.Agent({ timeout: 100 });
-  try {
-    expect(await getText(`http://127.0.0.1:${port}/`, { environment: {} })).toBe('here');
-  } finally {
-    http.globalAgent = usual;
-  }
+test('a connection may take longer than a second', async () => {
+  expect(await getText(`http://127.0.0.1:${port}/`, { environment: {} })).toBe('here');
+});
+
+test('a request that is still connecting can be interrupted', async () => {
+  const signal = AbortSignal.timeout(100);
+  await expect(getText(`http://127.0.0.1:${port}/`, { environment: {}, signal })).rejects.toMatchObject({ code: 'ABORTED' });
 });
 
 test('an address that is slow is not given up for one that leads nowhere', async () => {

@@ -139,7 +139,7 @@ describe('the store', () => {
     };
     await expect(store.resolve([{ ...tool, version: '2.0.0' }])).rejects.toThrow('the network is down');
     expect(await readdir(join(directory, 'cache', 'tmp'))).toEqual([]);
-    expect(await readdir(join(directory, 'cache'))).not.toContain('fetch.lock');
+    expect(await readdir(join(directory, 'cache'))).not.toContain('fetching.lock');
   });
 
   test('keeps what was complete when a later artefact fails', async () => {
@@ -166,9 +166,8 @@ describe('the store', () => {
   });
 
   test('goes on where a killed process left its mark', async () => {
-    const mark = join(directory, 'cache', 'fetch.lock');
-    await mkdir(join(directory, 'cache'));
-    await writeFile(mark, 'somebody');
+    const mark = join(directory, 'cache', 'fetching.lock');
+    await mkdir(mark, { recursive: true });
     const longAgo = new Date(Date.now() - 3600_000);
     await utimes(mark, longAgo, longAgo);
     await resolveTool();
@@ -177,8 +176,7 @@ describe('the store', () => {
 
   test('stops waiting for another process when interrupted', async () => {
     const controller = new AbortController();
-    await mkdir(join(directory, 'cache'));
-    await writeFile(join(directory, 'cache', 'fetch.lock'), 'somebody');
+    await mkdir(join(directory, 'cache', 'fetching.lock'), { recursive: true });
     await expect(resolveTool({ signal: controller.signal, onProgress: () => controller.abort() })).rejects.toMatchObject({
       code: 'ABORTED',
       category: 'aborted',

@@ -1,5 +1,6 @@
+import { randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { mkdir, readFile, symlink, truncate, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, symlink, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
@@ -45,7 +46,7 @@ describe('an archive that somebody else made', () => {
     await mkdir(inContent('bin'));
     await writeFile(inContent('bin', 'tool'), '');
     await truncate(inContent('bin', 'tool'), 2 ** 40);
-    await expect(unpacked()).rejects.toThrow('it unpacks to more than');
+    await expect(unpacked()).rejects.toThrow('bin/tool is not a regular file');
   });
 
   test.each<[string, () => Promise<void>]>([
@@ -78,16 +79,33 @@ describe('an archive that somebody else made', () => {
       await expect(unpack(createReadStream(noise), { compression, directory: join(directory, 'there'), members: {} })).rejects.toThrow();
   });
 
-  test.each([
-    ['zstd', 'tar'],
-    ['tar', 'zstd'],
-  ])('asks for %s where there is only %s', async (missing, there) => {
+  test('writes nothing but the requested files, wherever its entries point', async () => {
+    await mkdir(inContent('bin'));
+    await writeFile(inContent('bin', 'tool'), 'tool');
+    await writeFile(inContent('escape'), 'overwritten');
+    const archive = join(directory, 'archive');
+    await execa('tar', ['-czPf', archive, '--transform=s,escape,../outside/tool,', '-C', inContent(), 'escape', 'bin/tool']);
+    const there = join(directory, 'there');
+    const members = { tool: 'bin/tool', escape: '../outside/tool' };
+    const files = await unpack(createReadStream(archive), { compression: 'gzip', directory: there, members });
+    expect((await readdir(there)).map((name) => join(there, name))).toEqual(Object.values(files));
+    expect(await readFile(join(directory, 'outside', 'tool'), 'utf8')).toBe('a file of this machine');
+  });
+
+  test.each(['gzip', 'zstd'] as const)('is refused when it is truncated (%s)', async (compression) => {
+    await mkdir(inContent('bin'));
+    await writeFile(inContent('bin', 'tool'), randomBytes(1 << 20));
+    await unpacked(compression);
+    const half = createReadStream(join(directory, 'archive'), { end: 1 << 19 });
+    await expect(unpack(half, { compression, directory: join(directory, 'there'), members: { tool: 'bin/tool' } })).rejects.toThrow(/end/);
+  });
+
+  test('asks for zstd where it is missing', async () => {
     await mkdir(inContent('bin'));
     await unpacked('zstd').catch(() => undefined);
     const path = process.env['PATH'];
     const programs = join(directory, 'programs');
     await mkdir(programs);
-    await symlink(`/usr/bin/${there}`, join(programs, there));
     process.env['PATH'] = programs;
     try {
       const again = unpack(createReadStream(join(directory, 'archive')), {
@@ -95,7 +113,7 @@ describe('an archive that somebody else made', () => {
         directory: join(directory, 'there'),
         members: {},
       });
-      await expect(again).rejects.toMatchObject({ code: 'ARTIFACT_TOOL_MISSING', message: expect.stringContaining(missing) });
+      await expect(again).rejects.toMatchObject({ code: 'ARTIFACT_TOOL_MISSING', message: expect.stringContaining('zstd') });
     } finally {
       process.env['PATH'] = path;
     }

@@ -37,8 +37,8 @@ require('./bin/load.js').load('./main.js').main(process.argv.slice(1));`;
   const { stdout, stderr, exitCode } = await execa(process.execPath, ['-e', watching, 'apply', '--yes', '-f', file], options);
   expect([exitCode, stderr]).toEqual([42, expect.anything()]);
 
-  // Of execa, the builds from Go modules and the releases.
-  const words = ['execaCoreAsync', 'ARTIFACT_GO_TOO_OLD', 'verify-blob'];
+  // From execa, the builds from Go modules, the releases, undici and proper-lockfile.
+  const words = ['execaCoreAsync', 'ARTIFACT_GO_TOO_OLD', 'verify-blob', 'when HTTP Tunneling', 'ECOMPROMISED'];
   const wordsIn = (paths: readonly string[]): string[] =>
     words.filter((word) => paths.some((path) => readFileSync(path, 'utf8').includes(word)));
   expect(wordsIn(chunks.map((name) => join(packageRoot(), 'dist/cli', name)))).toEqual(words);

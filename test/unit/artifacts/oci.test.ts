@@ -81,6 +81,18 @@ describe('an image archive', () => {
     expect(untar(blob(manifest.layers[0].digest)).get('pause')!.toString()).toBe('binary');
   });
 
+  // Existing lock files pin images by this digest, which an earlier release computed. Never update it.
+  test('has the bytes that earlier releases wrote', async () => {
+    const root = [
+      { name: 'tmp/', mode: 0o1777 },
+      { name: 'empty', mode: 0o644, content: bytesOf('') },
+      { name: 'block', mode: 0o600, content: bytesOf('b'.repeat(512)) },
+      { name: 'pause', mode: 0o755, content: bytesOf('p'.repeat(100_001)) },
+    ];
+    const archive = await ociArchive({ reference: 'registry.k8s.io/pause:3.10.2', arch: 'amd64', entrypoint: ['/pause'], root });
+    expect(sha256Of(await read(archive))).toBe('b99a8721821a8f0b80ddf737c37ca8123c363bdd0b468d9470ebed1df821952e');
+  });
+
   test('is the same for the same image and another for other bytes', async () => {
     const digest = async (of: Image): Promise<string> => sha256Of(await read(await ociArchive(of)));
     const other = { ...image, root: [{ name: 'pause', mode: 0o755, content: bytesOf('another') }] };

@@ -1,7 +1,8 @@
 import { PassThrough } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { linesOf, type Row } from '../../../src/cli/render/picture.ts';
+import type { TaskStatus } from '../../../src/cli/render/layout.ts';
+import { showTaskList } from '../../../src/cli/render/task-list.ts';
 import type { Renderer } from '../../../src/cli/render/renderer.ts';
 import { plainRenderer } from '../../../src/cli/render/plain.ts';
 import { steadyRenderer } from '../../../src/cli/render/steady.ts';
@@ -119,27 +120,57 @@ describe('the display of a run', () => {
   });
 });
 
-describe('a picture that is higher than the terminal', () => {
-  const row = (title: string, state: Row['state']): Row => ({ title, state, count: '1/2', note: '' });
-  const rows = [
-    ...['a', 'b', 'c'].map((title) => row(title, 'done')),
-    row('d', 'running'),
-    ...['e', 'f', 'g'].map((title) => row(title, 'waiting')),
+describe('a task list with 300 hosts at work', () => {
+  const task = (title: string, state: TaskStatus['state']): TaskStatus => ({ title, state, count: '1/2', note: '' });
+  const hosts = Array.from({ length: 300 }, (_, i) => ({ name: `w-${i}`, work: 'install the package haproxy' }));
+  const tasks = [
+    ...['a', 'b', 'c'].map((title) => task(title, 'done')),
+    { ...task('d', 'running'), hosts },
+    ...['e', 'f', 'g'].map((title) => task(title, 'waiting')),
   ];
-  const hosts = Array.from({ length: 30 }, (_, i) => ({ name: `w-${i}`, work: 'install the package haproxy' }));
-  const lines = (height: number): string[] =>
-    linesOf({ rows, hosts, total: '7 of 14 steps' }, { columns: 60, rows: height }, (_, text) => text);
 
-  test('counts what is over, then what is to come, and keeps what goes on', () => {
-    expect(lines(30)).toHaveLength(7 + 6 + 2);
-    expect(lines(13).slice(0, 5)).toEqual(['✔ 3 done', '› d       1/2', '· e       1/2', '· f       1/2', '· g       1/2']);
-    expect(lines(11).slice(0, 3)).toEqual(['✔ 3 done', '› d          1/2', '· 3 to come']);
-    expect(lines(30).slice(-4)).toEqual(['w-3  install the package haproxy', 'and 26 more hosts', '', '7 of 14 steps']);
+  /** The first frame in a terminal of this size. */
+  async function lines(rows: number, columns = 60): Promise<readonly string[]> {
+    const frames: (readonly string[])[] = [];
+    const controller = new AbortController();
+    const draw = (frame: readonly string[]): void => {
+      frames.push(frame);
+      controller.abort();
+    };
+    const place = { size: () => ({ columns, rows }), draw, say: () => {}, leave: () => {} };
+    const view = () => ({ tasks, footer: ['7 of 14 steps'] });
+    await showTaskList({ place, paint: (_, text) => text, view, finalView: view, signal: controller.signal });
+    return frames[0]!;
+  }
+
+  test('names a few hosts below their phase, and counts the others', async () => {
+    expect((await lines(30)).slice(3, 9)).toEqual([
+      '› d  1/2',
+      ...[0, 1, 2].map((i) => `  w-${i}  install the package haproxy`),
+      '  and 297 more hosts',
+      '· e  1/2',
+    ]);
   });
 
-  test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 15, 20])('is no higher than %d lines, and ends with how far it is', (height) => {
-    expect(lines(height).length).toBeLessThanOrEqual(height);
-    expect(lines(height).at(-1)).toBe('7 of 14 steps');
+  test('folds completed tasks, then waiting ones, and keeps those that run', async () => {
+    expect(await lines(8)).toEqual([
+      '✔ 3 done',
+      '› d       1/2',
+      '  300 hosts',
+      '· e       1/2',
+      '· f       1/2',
+      '· g       1/2',
+      '',
+      '7 of 14 steps',
+    ]);
+    expect(await lines(6)).toEqual(['✔ 3 done', '› d          1/2', '  300 hosts', '· 3 to come', '', '7 of 14 steps']);
+  });
+
+  test.each([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 15, 20])('fits %d lines of 20 columns, and ends with the total', async (height) => {
+    const frame = await lines(height, 20);
+    expect(frame.length).toBeLessThanOrEqual(height);
+    expect(frame.filter((line) => line.length > 20)).toEqual([]);
+    expect(frame.at(-1)).toBe('7 of 14 steps');
   });
 });
 
