@@ -1,5 +1,6 @@
 import tseslint from 'typescript-eslint';
 import regexp from 'eslint-plugin-regexp';
+import { GENERIC_ROOMS } from './test/lint/generic.js';
 import slipway from './test/lint/rules.js';
 
 const product = ['src/**/*.ts', 'playbooks/**/*.ts'];
@@ -47,6 +48,7 @@ export default tseslint.config(
       ],
     },
   },
+  { files: GENERIC_ROOMS.map((room) => `src/${room}/**/*.ts`), plugins: { slipway }, rules: { 'slipway/generic': 'error' } },
   {
     // What hosts and servers say is searched: no text may take longer than its length explains. What the operator types is no attack.
     files: product,

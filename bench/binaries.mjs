@@ -7,7 +7,7 @@ const arch = process.arch === 'arm64' ? 'arm64' : 'amd64';
 
 /** A directory with all binaries that a cluster of this version of Kubernetes is made of, for what is done by hand: links into the cache. */
 export async function binariesDirectory({ work, quiet }, kubernetesVersion) {
-  const { artefactsFor } = await import('../dist/src/artifacts/catalogue.js');
+  const { artifactsFor } = await import('../dist/src/artifacts/catalog.js');
   const { defaultCacheDirectory } = await import('../dist/src/artifacts/directories.js');
   const { goSource } = await import('../dist/src/artifacts/go/source.js');
   const { createStore } = await import('../dist/src/artifacts/store.js');
@@ -15,7 +15,7 @@ export async function binariesDirectory({ work, quiet }, kubernetesVersion) {
   if (existsSync(join(directory, 'complete'))) return directory;
   mkdirSync(join(directory, 'cni'), { recursive: true });
   const store = createStore({ cacheDirectory: defaultCacheDirectory(), source: goSource() });
-  for (const locked of await store.resolve(artefactsFor({ kubernetesVersion, arch }))) {
+  for (const locked of await store.resolve(artifactsFor({ kubernetesVersion, arch }).filter(({ name }) => name !== 'helm'))) {
     for (const file of Object.keys(locked.files)) {
       const path = await store.path(locked, file);
       if (!file.endsWith('.tar')) {
@@ -42,7 +42,7 @@ export async function binariesDirectory({ work, quiet }, kubernetesVersion) {
 export async function addKubeadm({ work, quiet }, { directory, kubernetesVersion }) {
   const place = join(directory, 'kubeadm');
   if (existsSync(join(place, 'version'))) return;
-  const { componentVersions, imageReference } = await import('../dist/src/artifacts/catalogue.js');
+  const { componentVersions, imageReference } = await import('../dist/src/artifacts/catalog.js');
   const { buildGo } = await import('../dist/src/artifacts/go/build.js');
   const { recipeOf } = await import('../dist/src/artifacts/go/recipes.js');
   const { findToolchain } = await import('../dist/src/artifacts/go/toolchain.js');

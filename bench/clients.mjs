@@ -71,11 +71,11 @@ export function clientsOn(lab, worker) {
     kubectl,
     /** Puts the client on its host, and starts the workload. */
     async install() {
-      const { keptImage } = await import('../dist/src/artifacts/catalogue.js');
+      const { pinnedImageTag } = await import('../dist/src/artifacts/catalog.js');
       const kubeconfig = join(lab.work, 'kubeconfig');
       writeFileSync(kubeconfig, (await quiet`${slipway} kubeconfig -f ${lab.clusterFile}`).stdout);
       const { users, clusters } = (await import('yaml')).parse(readFileSync(kubeconfig, 'utf8'));
-      const image = keptImage('image-coredns');
+      const image = pinnedImageTag('image-coredns');
       const workloads = [workload('web', { image }), workload('gated', { image, gates: ['example.com/balanced'] })];
       const files = {
         'ca.crt': clusters[0].cluster['certificate-authority-data'],

@@ -13,7 +13,7 @@ const chosen = (process.argv[3] ?? 'hand,kubeadm,slipway').split(',');
 const lab = await benchLab('bench', ['--hosts', '4']);
 const { work, quiet } = lab;
 
-const { kubernetesVersions } = await import('../dist/src/artifacts/catalogue.js');
+const { kubernetesVersions } = await import('../dist/src/artifacts/catalog.js');
 const { accounting, stopAccounting, untilIdle } = await import('./accounting.mjs');
 const { describe, slipway } = await import('./apply.mjs');
 const { pathLines } = await import('./critical-path.mjs');

@@ -9,7 +9,7 @@ import { benchLab } from './lab.mjs';
 const link = { roundTripMs: 50, mbitPerSecond: 10 };
 const lab = await benchLab('link');
 
-const { kubernetesVersions } = await import('../dist/src/artifacts/catalogue.js');
+const { kubernetesVersions } = await import('../dist/src/artifacts/catalog.js');
 const { describe, slipway } = await import('./apply.mjs');
 const { keep } = await import('./report.mjs');
 const { machine, megabytes, rounded, today } = await import('./results.mjs');

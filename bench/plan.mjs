@@ -19,6 +19,7 @@ const [{ apply }, { parseCluster }, { gather }, { preflightContext }, { prefligh
   load('src/engine/plan.js'),
   load('src/verbs/open/templates.js'),
 ]);
+const { providers } = await load('src/providers/index.js');
 (await load('src/base/tuning.js')).tuneV8();
 
 const recorded = readFileSync(join(import.meta.dirname, '../test/fixtures/facts/bookworm.txt'), 'utf8');
@@ -51,6 +52,7 @@ async function planFor(size) {
   const before = process.cpuUsage();
   const { context, states } = await gather({
     cluster,
+    providers,
     runner: async ({ name }) => answers.get(name),
     store: { known: async () => [] },
     state: { inventory: () => ({ authorities: {}, certificates: {}, secrets: {} }) },

@@ -32,7 +32,7 @@ const described = { date: today(), machine: machine(), versions: { node: process
 const work = mkdtempSync(join(tmpdir(), 'slipway-bench-'));
 const tc = (...words) => execFileSync('tc', words, { stdio: ['ignore', 'ignore', 'inherit'] });
 
-/** What no compression makes smaller, as an artefact of one file. */
+/** What no compression makes smaller, as an artifact of one file. */
 function makeArchive() {
   const [files, path] = [join(work, 'files'), join(work, 'archive.tar.gz')];
   mkdirSync(files);
@@ -84,7 +84,7 @@ async function deliver(hosts, addresses, { archive, state, giving }) {
     { signal: stop.signal },
   );
   const sharing = {
-    authorityPem: await state.authorityCertificate('kubelet-server'),
+    caPem: await state.caCertificate('kubelet-server'),
     identity: async (address) => ({ address, from: [], ...(await state.lend(certificate(address))) }),
   };
   const start = performance.now();
@@ -127,7 +127,7 @@ let hosts;
 try {
   const archive = makeArchive();
   const state = await openState(join(work, 'state'), { cluster: 'bench' });
-  await state.createAuthority('kubelet-server');
+  await state.createCa('kubelet-server');
   hosts = await startHosts(8, work);
   limitLink(hosts.port);
   const rows = [];

@@ -18,7 +18,7 @@ if (!isTrial && !process.env.SLIPWAY_BENCH_BUILT) await build();
 const PLANES = 3;
 const load = (path) => import(`../dist/src/${path}`);
 const [
-  { artefactsFor, newestPatches },
+  { artifactsFor, newestPatches },
   { parseCluster },
   { gather, clusterId },
   { openState, stateDirectory },
@@ -26,7 +26,7 @@ const [
   { loadTemplates },
 ] = await Promise.all(
   [
-    'artifacts/catalogue.js',
+    'artifacts/catalog.js',
     'config/parse.js',
     'phases/context/gather.js',
     'pki/state.js',
@@ -41,6 +41,7 @@ const [{ createStore }, { declarations }, { DOCUMENTS }, { operator }, { formatI
       ...['pki/inventory.js', 'pki/status.js', 'pki/types.js'],
     ].map(load),
   );
+const { providers } = await load('providers/index.js');
 const { measured } = await import('./measure.mjs');
 const { keep, kept } = await import('./report.mjs');
 const { machine, rounded, today } = await import('./results.mjs');
@@ -54,6 +55,8 @@ const [INSTALLED, NEWEST] = newestPatches().slice(-2);
 async function helperOfTheTests() {
   const { build: bundle } = await import('esbuild');
   const outfile = join(root, 'dist/installed-states.js');
+  // A second copy of the product would have components of its own, which are compared by identity.
+  const compiled = ({ path }) => ({ path: path.replace('../../', './').replace(/\.ts$/, '.js'), external: true });
   await bundle({
     entryPoints: [join(root, 'test/helpers/installed-states.ts')],
     outfile,
@@ -61,6 +64,7 @@ async function helperOfTheTests() {
     format: 'esm',
     platform: 'node',
     packages: 'external',
+    plugins: [{ name: 'compiled product', setup: (build) => build.onResolve({ filter: /^\.\.\/\.\.\// }, compiled) }],
   });
   return import(outfile);
 }
@@ -70,15 +74,15 @@ async function fetchTokens(directory, env) {
   const source = {
     identify: async () => ({ source: 'bench', recipe: 'bench' }),
     fetch: async (wanted, { directory: place, deliver }) => {
-      for (const { artefact } of wanted) {
-        const files = Object.fromEntries(artefact.files.map((name) => [name, join(place, `${artefact.name}-${name}`)]));
+      for (const { artifact } of wanted) {
+        const files = Object.fromEntries(artifact.files.map((name) => [name, join(place, `${artifact.name}-${name}`)]));
         for (const [name, path] of Object.entries(files)) writeFileSync(path, `#!/bin/sh\necho ${name}\n`);
-        await deliver({ artefact, source: 'bench', files });
+        await deliver({ artifact, source: 'bench', files });
       }
     },
   };
   const store = createStore({ cacheDirectory: join(env.XDG_CACHE_HOME, 'slipway'), source, lockPath: join(directory, 'cluster.lock') });
-  for (const kubernetesVersion of [INSTALLED, NEWEST]) await store.resolve(artefactsFor({ kubernetesVersion, arch: 'amd64' }));
+  for (const kubernetesVersion of [INSTALLED, NEWEST]) await store.resolve(artifactsFor({ kubernetesVersion, arch: 'amd64' }));
 }
 
 /** What is kept of certificates: never their bytes, so that none has to be issued. */
@@ -157,12 +161,12 @@ async function world(size) {
       const store = storeFor(cluster, { clusterFile: file('cluster.yaml'), env });
       const byName = new Map(hosts.map((host) => [host.name, host]));
       const { context } = await gather({
-        ...{ cluster, store, state, render: loadTemplates(), now: Date.now(), emit: () => {} },
+        ...{ cluster, providers, store, state, render: loadTemplates(), now: Date.now(), emit: () => {} },
         runner: async ({ name }) => ({ run: async () => ({ code: 0, stderr: '', stdout: gathered(byName.get(name), now) }) }),
       });
       if (!issued) await operator({ context, store, state }).local['make-shared']({ authorities, documents: DOCUMENTS });
       const inventory = issued ? state.inventory() : { ...state.inventory(), certificates: recordsFor(context) };
-      const states = installedStates({ ...context, inventory, clusterId: await clusterId(state), manifests: undefined });
+      const states = installedStates({ ...context, inventory, clusterId: await clusterId(state) });
       await state.close();
       if (!issued) writeFileSync(join(directoryOfState, 'inventory.json'), formatInventory(cluster.name, inventory), { mode: 0o600 });
       cpSync(directoryOfState, file('installed'), { recursive: true });
@@ -216,7 +220,12 @@ console.log('hosts  run       processor   per host     memory   round trips     
 for (const size of sizes) {
   const cluster = await world(size);
   try {
-    if (only && !only.includes('install')) await cluster.install({ issued: false });
+    if (only && !only.includes('install')) {
+      await cluster.install({ issued: false });
+      // The simulated API has no add-ons until a run has applied them.
+      cluster.begin({});
+      await cluster.run('add-ons', 'apply', '--yes');
+    }
     for (const [name, { title, args, change, whom = last, ...rest }] of Object.entries(runs)) {
       if (only && !only.includes(name)) continue;
       const hosts = whom(cluster.now.hosts.map((host) => host.name));

@@ -11,8 +11,8 @@ import { benchLab } from './lab.mjs';
 
 const name = 'bench-upgrade';
 const lab = await benchLab(name, ['--hosts', '5', '--control-planes', '3']);
-const { kubernetesVersions } = await import('../dist/src/artifacts/catalogue.js');
-const { ladder } = await import('../dist/src/verbs/guards/versions.js');
+const { kubernetesVersions } = await import('../dist/src/artifacts/catalog.js');
+const { ladder } = await import('../dist/src/checks/guards/versions.js');
 const { retry } = await import('zx');
 const { keep } = await import('./report.mjs');
 const { machine, rounded, today } = await import('./results.mjs');

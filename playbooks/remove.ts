@@ -6,51 +6,51 @@ import { leaveEndpoints } from '../src/phases/remove/leave-endpoints.ts';
 import { leaveEtcd } from '../src/phases/remove/leave-etcd.ts';
 import { leaveFirewalls } from '../src/phases/remove/leave-firewalls.ts';
 import { deleteLocalVolumes } from '../src/phases/remove/local-volumes.ts';
-import { onceForgotten, onceLeft, type Removal } from '../src/phases/remove/removal.ts';
-import { giveBack } from '../src/phases/reset/give-back.ts';
+import { afterNodeDeletion, afterLeaving, type Removal } from '../src/phases/remove/removal.ts';
+import { uninstall } from '../src/phases/reset/uninstall.ts';
 import { removePackages } from '../src/phases/reset/remove-packages.ts';
 import { stop } from '../src/phases/reset/stop.ts';
 import { unlinkNetwork } from '../src/phases/reset/unlink-network.ts';
-import { refuseChangesToTheRest, refuseMistaken } from '../src/verbs/guards/changes.ts';
-import { lookBeforeGivingBack } from '../src/verbs/guards/giving-back.ts';
-import { refuseNamesOfOthers } from '../src/verbs/guards/impostors.ts';
-import { refuseEndpoint, refuseUnknown, warnOfLastBackup } from '../src/verbs/guards/leaving.ts';
-import { warnOfSkipped } from '../src/verbs/guards/left-out.ts';
-import { refuseLiveNodes } from '../src/verbs/guards/live-nodes.ts';
-import { refuseStrandingData } from '../src/verbs/guards/local-data.ts';
-import { refuseLosingQuorum, refuseRestartWithoutSpace } from '../src/verbs/guards/quorum.ts';
-import { refuseUnknownRestarts } from '../src/verbs/guards/versions.ts';
-import type { OpenCluster } from '../src/verbs/open/cluster.ts';
-import { theRestWorks } from '../src/verbs/verifications.ts';
+import { refuseChangesToRemainingHosts, refuseMisidentifiedHosts } from '../src/checks/guards/changes.ts';
+import { checkBeforeUninstall } from '../src/checks/guards/uninstall.ts';
+import { refuseNamesOfOthers } from '../src/checks/guards/host-identity.ts';
+import { refuseEndpoint, refuseUnknown, warnOfLastBackup } from '../src/checks/guards/leaving.ts';
+import { warnOfSkipped } from '../src/checks/guards/skipped-hosts.ts';
+import { refuseLiveNodes } from '../src/checks/guards/live-nodes.ts';
+import { refuseStrandingData } from '../src/checks/guards/local-data.ts';
+import { refuseLosingQuorum, refuseRestartWithoutSpace } from '../src/checks/guards/quorum.ts';
+import { refuseUnknownRestarts } from '../src/checks/guards/versions.ts';
+import type { CheckTools } from '../src/checks/tools.ts';
+import { verifyRemainingHosts } from '../src/checks/verifications.ts';
 
-/** Takes hosts out of a running cluster, and gives them back as they were found. */
-export const remove = (removal: Removal): Playbook<Context, OpenCluster> => ({
+/** Removes hosts from a running cluster and resets them to their original state. */
+export const remove = (removal: Removal): Playbook<Context, CheckTools> => ({
   verb: 'remove',
   checks: [
     refuseUnknown,
-    refuseMistaken,
+    refuseMisidentifiedHosts,
     refuseNamesOfOthers,
-    refuseChangesToTheRest,
+    refuseChangesToRemainingHosts,
     refuseEndpoint,
     warnOfSkipped,
     refuseLosingQuorum(removal),
     refuseLiveNodes(removal),
     refuseStrandingData,
     warnOfLastBackup,
-    lookBeforeGivingBack,
+    checkBeforeUninstall,
   ],
   phases: [
     drain(removal),
     leaveEndpoints,
     leaveEtcd(removal),
     leaveFirewalls,
-    onceLeft(stop),
-    onceLeft(unlinkNetwork),
+    afterLeaving(stop),
+    afterLeaving(unlinkNetwork),
     deleteLocalVolumes,
     forgetNodes(removal),
-    onceForgotten(removePackages),
-    onceForgotten(giveBack),
+    afterNodeDeletion(removePackages),
+    afterNodeDeletion(uninstall),
   ],
   planChecks: [refuseUnknownRestarts, refuseRestartWithoutSpace],
-  verification: theRestWorks,
+  verification: verifyRemainingHosts,
 });

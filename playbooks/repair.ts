@@ -5,17 +5,17 @@ import { warnOfFormerCertificates } from '../src/phases/former-certificates.ts';
 import { reconnect } from '../src/phases/reconnect.ts';
 import { isDrift, refuseLostControlPlanes, refuseLostMembers } from '../src/phases/steps/drift.ts';
 import { startStopped } from '../src/phases/start-stopped.ts';
-import { refuseUnknownVersions } from '../src/verbs/guards/versions.ts';
-import type { OpenCluster } from '../src/verbs/open/cluster.ts';
-import { whatWasMendedWorks } from '../src/verbs/verifications.ts';
-import { apply, checksButVersions } from './apply.ts';
+import { refuseUnknownVersions } from '../src/checks/guards/versions.ts';
+import type { CheckTools } from '../src/checks/tools.ts';
+import { verifyRepairs } from '../src/checks/verifications.ts';
+import { apply, checksExceptVersions } from './apply.ts';
 
-/** Brings hosts back to what an earlier run made of them; what the cluster file wants otherwise since is left to apply. */
-export const repair: Playbook<Context, OpenCluster> = {
+/** Restores hosts to the state that an earlier run applied. Later changes to the cluster file are left to apply. */
+export const repair: Playbook<Context, CheckTools> = {
   verb: 'repair',
-  checks: [refuseLostMembers, refuseLostControlPlanes, refuseUnknownVersions, ...checksButVersions, warnOfFormerCertificates],
+  checks: [refuseLostMembers, refuseLostControlPlanes, refuseUnknownVersions, ...checksExceptVersions, warnOfFormerCertificates],
   phases: [startStopped, etcdSpace, ...apply.phases, reconnect],
   planChecks: apply.planChecks,
   only: isDrift,
-  verification: whatWasMendedWorks,
+  verification: verifyRepairs,
 };

@@ -1,8 +1,8 @@
 import type { Playbook } from '../src/engine/phase.ts';
 import type { Context } from '../src/phases/context/context.ts';
 import { rotation } from '../src/phases/rotation.ts';
-import type { OpenCluster } from '../src/verbs/open/cluster.ts';
+import type { CheckTools } from '../src/checks/tools.ts';
 import { apply } from './apply.ts';
 
-/** One stage of replacing authorities and keys: hosts get what the state directory has of them as they get all else. */
-export const rotate: Playbook<Context, OpenCluster> = { ...apply, verb: 'rotate', phases: [rotation, ...apply.phases] };
+/** Runs one stage of a CA and key rotation. Hosts receive the new files from the state directory as in any apply. */
+export const rotate: Playbook<Context, CheckTools> = { ...apply, verb: 'rotate', phases: [rotation, ...apply.phases] };

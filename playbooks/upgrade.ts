@@ -10,25 +10,25 @@ import { drainNodes } from '../src/phases/upgrade/drain-nodes.ts';
 import { prune } from '../src/phases/upgrade/prune.ts';
 import { saveEtcd } from '../src/phases/upgrade/save-etcd.ts';
 import { userManifests } from '../src/phases/user-manifests.ts';
-import { rehearse } from '../src/verbs/guards/rehearsal.ts';
-import { refuseUnsafeRollback, refuseUnsafeVersions } from '../src/verbs/guards/versions.ts';
-import type { OpenCluster } from '../src/verbs/open/cluster.ts';
-import { apply, checksButVersions } from './apply.ts';
+import { rehearse } from '../src/checks/guards/rehearsal.ts';
+import { refuseUnsafeRollback, refuseUnsafeVersions } from '../src/checks/guards/versions.ts';
+import type { CheckTools } from '../src/checks/tools.ts';
+import { apply, checksExceptVersions } from './apply.ts';
 
-/** Takes a running cluster to another version of Kubernetes: what apply does, behind a snapshot, and node by node without its pods. */
-export const upgrade: Playbook<Context, OpenCluster> = {
+/** Upgrades Kubernetes on a running cluster: an apply that saves an etcd snapshot first and drains nodes in a rolling update. */
+export const upgrade: Playbook<Context, CheckTools> = {
   ...apply,
   verb: 'upgrade',
-  checks: [refuseUnsafeVersions, ...checksButVersions, rehearse],
+  checks: [refuseUnsafeVersions, ...checksExceptVersions, rehearse],
   phases: [...apply.phases, drainNodes, prune],
 };
 
-/** What waits for the nodes on the way back. */
+/** The phases that run after the nodes in a rollback. */
 const servers = [etcd, controlPlane, addons, nodes, userManifests, snapshots, backup];
 
-/** Takes it back to the version before: the same the other way round, the nodes before the control planes. */
-export const rollback: Playbook<Context, OpenCluster> = {
+/** Rolls back to the previous version: an upgrade in reverse order, with the nodes before the control planes. */
+export const rollback: Playbook<Context, CheckTools> = {
   ...upgrade,
-  checks: [refuseUnsafeRollback, ...checksButVersions, rehearse],
+  checks: [refuseUnsafeRollback, ...checksExceptVersions, rehearse],
   phases: [saveEtcd, drainNodes, ...apply.phases.filter((phase) => ![saveEtcd, ...servers].includes(phase)), ...servers],
 };

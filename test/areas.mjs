@@ -2,7 +2,7 @@
 
 /** What each area needs beyond the binaries of a default cluster and the Debian bookworm image. test/hosts.mjs prepares it. */
 export const areas = {
-  addons: ['metrics-server'],
+  addons: ['metrics-server', 'helm'],
   backup: [],
   ha: [],
   install: ['debian-releases'],

@@ -1,4 +1,4 @@
-// Brings src/artifacts/release/digests.ts up to the catalogue: asks the sites that publish what is in it. Run `npm run build` first.
+// Brings src/artifacts/release/digests.ts up to the catalog: asks the sites that publish what is in it. Run `npm run build` first.
 // What is there already is compared, never replaced: a site that has other bytes now than it had is something for a person. With `--mirror URL` a mirror is asked.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
 const dist = join(dirname(fileURLToPath(import.meta.url)), '../dist/src/artifacts');
-const { artefactsFor, kubernetesVersions } = await import(`${dist}/catalogue.js`);
+const { artifactsFor, kubernetesVersions } = await import(`${dist}/catalog.js`);
 const { digestKey, digests } = await import(`${dist}/release/digests.js`);
 const { onMirror } = await import(`${dist}/release/layout.js`);
 const { publishedDigest } = await import(`${dist}/release/published.js`);
@@ -17,12 +17,12 @@ const locate = (url) => (mirror ? onMirror(url, mirror) : url);
 const wanted = new Map();
 for (const kubernetesVersion of kubernetesVersions)
   for (const arch of ['amd64', 'arm64'])
-    for (const artefact of artefactsFor({ kubernetesVersion, arch })) wanted.set(digestKey(artefact), artefact);
+    for (const artifact of artifactsFor({ kubernetesVersion, arch })) wanted.set(digestKey(artifact), artifact);
 
 const lines = [];
-for (const [key, artefact] of [...wanted].sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true }))) {
+for (const [key, artifact] of [...wanted].sort(([a], [b]) => a.localeCompare(b, 'en', { numeric: true }))) {
   const known = digests[key];
-  const published = await publishedDigest(artefact, { locate, known }).catch((error) => {
+  const published = await publishedDigest(artifact, { locate, known }).catch((error) => {
     console.error(`${key}: ${error.message}`);
     process.exitCode = 1;
   });

@@ -6,7 +6,9 @@ import { fetchBinaries, makeLabImages, tellFailure } from './setup.mjs';
 const needs = new Set(process.argv.slice(2));
 
 async function binaries() {
-  await fetchBinaries({ optional: needs.has('metrics-server') });
+  await fetchBinaries({
+    optional: [...(needs.has('metrics-server') ? ['image-metrics-server'] : []), ...(needs.has('helm') ? ['helm'] : [])],
+  });
   if (needs.has('previous-minor')) await fetchBinaries({ before: true });
 }
 

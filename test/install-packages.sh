@@ -1,5 +1,5 @@
 #!/bin/sh
-# install-packages.sh POLICY PACKAGE...: installs Debian packages, starts none of their services, and leaves no SSH server for the next boot; also when it is
+# install-packages.sh POLICY PACKAGE...: installs Debian packages, starts none of their services, and leaves no SSH server or registry for the next boot; also when it is
 # interrupted. POLICY is the program that invoke-rc.d(8) asks first; 101 means no.
 set -eu
 policy=$1
@@ -11,6 +11,9 @@ tidy() {
   ! grep -qsF "$mark" "$policy" || rm -f "$policy"
   case $packages in
   *' openssh-server '*) systemctl --quiet disable ssh.socket ssh.service 2>/dev/null || update-rc.d ssh disable || : ;;
+  esac
+  case $packages in
+  *' docker-registry '*) systemctl --quiet disable docker-registry.service 2>/dev/null || update-rc.d docker-registry disable || : ;;
   esac
 }
 trap tidy EXIT

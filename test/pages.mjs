@@ -3,12 +3,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const dist = join(import.meta.dirname, '../dist/src');
-const { componentVersions } = await import(`${dist}/artifacts/catalogue.js`);
+const { componentVersions } = await import(`${dist}/artifacts/catalog.js`);
 const { commands, sections } = await import(`${dist}/cli/commands/index.js`);
 const { optionsOf } = await import(`${dist}/cli/commands/command.js`);
 const { schemaFileOf } = await import(`${dist}/cli/result/documents.js`);
 const { declarations } = await import(`${dist}/components/declare.js`);
-const { components } = await import(`${dist}/components/index.js`);
+const { componentsOf } = await import(`${dist}/components/index.js`);
+const { providers } = await import(`${dist}/providers/index.js`);
 const { parseCluster } = await import(`${dist}/config/parse.js`);
 const { parseFacts } = await import(`${dist}/facts/parse.js`);
 
@@ -56,21 +57,22 @@ const peers = {
 
 const sample = `spec:
   network: { nodeCidrs: [10.0.0.0/24] }
-  addons: { coredns: { nodeLocalCache: true }, metricsServer: true }
+  addons: { coredns: { nodeLocalCache: true }, metricsServer: true, charts: [{ name: shop, chart: shop }] }
   backup: { recipients: [age1zvkyg2lqzraa2lnjvqej32nkuu0ues2s82hzrye869xeexvn73equnujwj] }
   hosts:
     - { name: cp-1, address: 10.0.0.11, interface: eth0, roles: [control-plane] }
     - { name: w-1, address: 10.0.0.21, interface: eth0 }
 `;
 
-/** What is between the marks of docs/components.md: a control plane and a worker with everything that there is by default, a DNS cache, metrics-server, and backups. */
+/** What is between the marks of docs/components.md: a control plane and a worker with everything that there is by default, a DNS cache, metrics-server, a chart, and backups. */
 export function componentReference() {
   const { cluster: parsed } = parseCluster(sample, 'cluster.yaml');
   const cluster = { ...parsed, hosts: parsed.hosts.map((host) => ({ ...host, privateAddress: host.address })) };
   const recorded = parseFacts(readFileSync(join(import.meta.dirname, 'fixtures/facts/bookworm.txt'), 'utf8'), 0);
   const facts = Object.fromEntries(cluster.hosts.map(({ name }) => [name, recorded]));
   const versions = componentVersions(cluster.kubernetes.version);
-  const declared = cluster.hosts.map((host) => declarations({ cluster, facts, versions }, host));
+  const declared = cluster.hosts.map((host) => declarations({ cluster, providers, facts, versions }, host));
+  const components = componentsOf({ cluster, providers });
   const of = ({ name }) => declared.map((all) => all.find(({ component }) => component.name === name)?.declaration);
   const ports = components.flatMap((component) =>
     (of(component).find((each) => each !== undefined)?.ports ?? []).map((port) => ({ ...port, component: component.name })),
@@ -93,13 +95,13 @@ export function componentReference() {
 }
 
 function described({ name, summary, rollout, ownedPaths, sharedPaths = [] }, [controlPlane, worker]) {
-  const { artefacts = [], packages = [], user, unit, health, manifests } = controlPlane ?? worker;
+  const { artifacts = [], packages = [], user, unit, health, inCluster } = controlPlane ?? worker;
   const place = controlPlane && worker ? 'every node' : 'control plane nodes';
   const rows = [
-    ['Location', manifests ? 'in the cluster, applied from a control plane node' : place],
+    ['Location', inCluster ? 'in the cluster, applied from a control plane node' : place],
     ['Unit', unit && `\`${unit.path}\``],
     ['User', user && `\`${user.name}\``],
-    ['Binaries', code(artefacts)],
+    ['Binaries', code(artifacts)],
     ['Packages', code(packages.map((each) => each.name))],
     ['Managed paths', code(ownedPaths)],
     ['Shared paths', code(sharedPaths)],

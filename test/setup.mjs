@@ -29,7 +29,7 @@ const packages = {
 };
 packages.integration.push(...packages.go);
 packages.core = [...packages.demo, ...packages.integration];
-packages.area = [...packages.core, 'e2fsprogs'];
+packages.area = [...packages.core, 'e2fsprogs', 'docker-registry'];
 packages['virtual-machine'] = ['e2fsprogs', 'qemu-system-x86'];
 packages.soak = [...packages.area, ...packages['virtual-machine'], 'chromium'];
 packages.bench = [...packages.area, 'acct'];
@@ -121,26 +121,28 @@ export function useGoModules() {
 }
 
 /**
- * Binaries of the newest version that the catalogue knows, into the user's cache: once, and nothing later. From SLIPWAY_ARTIFACTS_SOURCE; unset: releases
- * where they can be reached. `optional`: also what only some clusters have; `before`: of the newest version of the minor before instead.
+ * Binaries of the newest version that the catalog knows, into the user's cache: once, and nothing later. From SLIPWAY_ARTIFACTS_SOURCE; unset: releases
+ * where they can be reached. `optional`: the artifacts to add among those that only some clusters have; `before`: of the newest version of the minor before instead.
  */
-export async function fetchBinaries({ optional = false, before = false } = {}) {
-  const { artefactsFor, newestPatches } = await import('../dist/src/artifacts/catalogue.js');
+export async function fetchBinaries({ optional = [], before = false } = {}) {
+  const { artifactsFor, newestPatches } = await import('../dist/src/artifacts/catalog.js');
   const { defaultCacheDirectory } = await import('../dist/src/artifacts/directories.js');
-  const { obstacleToReleases, sourceFor } = await import('../dist/src/artifacts/sources.js');
+  const { probeReleaseSite, sourceFor } = await import('../dist/src/artifacts/sources.js');
   const { createStore } = await import('../dist/src/artifacts/store.js');
   const kubernetesVersion = newestPatches().at(before ? -2 : -1);
   const arch = { x64: 'amd64', arm64: 'arm64' }[process.arch];
-  const source = process.env.SLIPWAY_ARTIFACTS_SOURCE ?? ((await obstacleToReleases()) ? 'go' : 'release');
+  const source = process.env.SLIPWAY_ARTIFACTS_SOURCE ?? ((await probeReleaseSite()) ? 'go' : 'release');
   if (source === 'go') await installPackages(['go']);
   const store = createStore({ cacheDirectory: defaultCacheDirectory(), source: sourceFor({ source, overrides: {} }) });
   const how = source === 'go' ? 'built from Go modules once, about 20 minutes on two cores' : 'fetched once';
-  const wanted = artefactsFor({ kubernetesVersion, arch }).filter(({ name }) => optional || name !== 'image-metrics-server');
+  const wanted = artifactsFor({ kubernetesVersion, arch }).filter(
+    ({ name }) => optional.includes(name) || !['image-metrics-server', 'helm'].includes(name),
+  );
   await step(`binaries of Kubernetes ${kubernetesVersion} (${how})`, () =>
     store.resolve(wanted, {
-      onProgress({ artefact, state, seconds }) {
+      onProgress({ artifact, state, seconds }) {
         const what = { waiting: 'waits for another process', started: 'started', finished: `done in ${Math.round(seconds)} s` }[state];
-        if (what !== undefined) console.log(`   ${artefact.name} ${artefact.version}: ${what}`);
+        if (what !== undefined) console.log(`   ${artifact.name} ${artifact.version}: ${what}`);
       },
     }),
   );

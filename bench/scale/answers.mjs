@@ -41,7 +41,7 @@ ${lines.join('')}`;
 }
 
 /** What the script of a gathering prints. `state`: HostState; undefined: nobody was there yet. */
-export function gathered(host, { state, hosts, version }) {
+export function gathered(host, { state, hosts, version, api }) {
   const facts = recorded
     .replaceAll('10.86.2.0/24', '10.86.0.0/16')
     .replaceAll(address, host.address)
@@ -56,23 +56,18 @@ export function gathered(host, { state, hosts, version }) {
     .replace('@facts cluster\n', state ? `@facts cluster\n"cluster": "scale"\n"host": "${host.name}"\n` : '$&')
     .replace('@facts leftovers\n', state ? '@facts leftovers\nslipway /opt/slipway\n' : '$&')
     .replace('@facts commands\n', `@facts commands\n${(state?.commands ?? []).map((name) => `${name}\n`).join('')}`);
-  return `${facts}=====state=====\n${state ? stateText(host, { state, hosts, version }) : '@list\n@end\n'}=====stamp=====\n${STAMP}\n`;
+  return `${facts}=====state=====\n${state ? stateText(host, { state, hosts, version, api }) : '@list\n@end\n'}=====stamp=====\n${STAMP}\n`;
 }
 
 /** The inverse of parseState. */
-function stateText(host, { state, hosts, version }) {
+function stateText(host, { state, hosts, version, api }) {
   const units = Object.entries(state.units);
   const lines = (section, entries) => [`@${section}`, ...entries];
   const daemons = units.map(([name]) => name.replace('.service', '')).filter((name) => name.startsWith('kube'));
   const probes = { ...state.probes, ours: 'path /opt/slipway', running: daemons.map((name) => `runs ${name} ${version}`).join('\n') };
   if (host.isControlPlane) {
-    probes.nodes = [probes.nodes ?? '', nodesText(hosts, version)].join('\n');
-    probes.members = [
-      'data',
-      ...hosts
-        .filter(({ isControlPlane }) => isControlPlane)
-        .map(({ i, name, address: own }) => `member, ${i + 1}a, started, ${name}, https://${own}:2380, https://${own}:2379, false`),
-    ].join('\n');
+    probes.nodes = api.nodesProbe();
+    probes.members = `data\nmembers ${memberList(hosts)}`;
   }
   return [
     ...lines('list', [
@@ -87,7 +82,7 @@ function stateText(host, { state, hosts, version }) {
     ),
     ...lines(
       'manifest',
-      Object.entries(state.artefacts).map(([name, digest]) => `/opt/slipway/${name}/.manifest digest ${digest}`),
+      Object.entries(state.artifacts).map(([name, digest]) => `/opt/slipway/${name}/.manifest digest ${digest}`),
     ),
     ...lines(
       'units',
@@ -119,8 +114,11 @@ function stateText(host, { state, hosts, version }) {
   ].join('\n');
 }
 
-const nodesText = (hosts, version) =>
-  hosts.map(({ name }) => `ready ${name} True\nbackend ${name} vxlan\nversion ${name} v${version}`).join('\n');
+/** The output of `etcdctl member list -w json`. */
+export function memberList(hosts) {
+  const planes = hosts.filter(({ isControlPlane }) => isControlPlane);
+  return JSON.stringify({ members: planes.map(({ i, name, address: own }) => ({ ID: i + 1, name, peerURLs: [`https://${own}:2380`] })) });
+}
 
 /** Of the subnets that all nodes have a way to. */
 function waysOf(hosts) {
@@ -129,7 +127,7 @@ function waysOf(hosts) {
 }
 
 /** What the probes of a verification print where all is well. */
-export const wellBeing = (host, { hosts, version, script }) => {
+export const wellBeing = (host, { hosts, script }) => {
   const units = /UNITS='\\''([^'\\]*)/
     .exec(script)[1]
     .split(' ')
@@ -137,12 +135,11 @@ export const wellBeing = (host, { hosts, version, script }) => {
     .join('\n');
   const planes = hosts.filter(({ isControlPlane }) => isControlPlane);
   const lease = `HTTP 200\nok\n@lease 1 {"spec":{"holderIdentity":"${planes[0].name}_00000000-0000-0000-0000-000000000000"}}`;
-  const members = planes.map(({ name, address: own }) => ({ name, peerURLs: [`https://${own}:2380`] }));
   const statuses = planes.map(({ address: own }) => ({ Endpoint: `https://${own}:2379`, Status: { leader: 7, dbSize: 1 << 25 } }));
   const listed = script.includes('s_all()') ? [] : hosts.filter((other) => other !== host);
   return {
     units: `@before\n${units}\n@after\n${units}`,
-    etcd: `HTTP 200\nok\n@members\n${JSON.stringify({ members })}\n@status\n${JSON.stringify(statuses)}`,
+    etcd: `HTTP 200\nok\n@members\n${memberList(hosts)}\n@status\n${JSON.stringify(statuses)}`,
     'api-server': 'readyz check passed',
     admission: 'accepted',
     'controller-manager': lease,
@@ -151,7 +148,6 @@ export const wellBeing = (host, { hosts, version, script }) => {
     kubelet: 'HTTP 200\nok',
     'kube-proxy': 'HTTP 200\nok\n@mode\nHTTP 200 OK\niptables',
     'kube-router': 'HTTP 200\nOK',
-    nodes: () => nodesText(hosts, version),
     flannel: () =>
       [
         `FLANNEL_NETWORK=${POD_CIDR}\nFLANNEL_SUBNET=${host.subnet}.1/24\nFLANNEL_MTU=1450\nFLANNEL_IPMASQ=true\n@routes`,
@@ -170,6 +166,7 @@ export const wellBeing = (host, { hosts, version, script }) => {
     metrics: () => `${JSON.stringify({ items: hosts.map(({ name }) => ({ metadata: { name } })) })}\n@log\n`,
     'audit-log': 'written',
     certificates: '',
+    snapshots: `schedule waiting\nscheduled ${Math.floor(Date.now() / 1000)}`,
   };
 };
 
@@ -181,28 +178,15 @@ export function examined({ name }) {
   return { log: Array.from({ length: 3000 }, (_, i) => line(i)).join('\n') };
 }
 
-/** What the observer of a trial prints until it is told to end. */
-export function trial(script, hosts) {
-  const pods = /^set -- .*/m.exec(script)[0].match(/echo-\d+/g);
-  const on = (pod) => hosts[Number(pod.slice(5))];
-  const work = {
-    'exec-logs': [`exec ${pods.at(-1)} CoreDNS-1.0`, ...pods.map((pod) => `logs [pod/${pod}/echo] ready`)].join('\n'),
-    scheduling: `available\npod ${hosts.at(-1).name} Running`,
-    encryption: 'k8s:enc:secretbox:v1:key1:',
-    privileged: `elsewhere 1 violates PodSecurity\nhere 0 created\npod ${hosts.at(-1).name} ready Running`,
-  };
-  return [
-    '@created\nService echo 10.96.0.50\nService self 10.96.0.51\n@ready',
-    ...pods.map((pod) => `${pod} ${on(pod).subnet}.2`),
-    '@go',
-    ...Object.entries(work).map(([name, text]) => `@work ${name}\n${text}`),
-    '@finished\n',
-  ].join('\n');
+/** The output of the smoke test's kubectl logs and kubectl exec. */
+export function execAndLogs(script) {
+  const pods = script.match(/\becho-\d+\b/g);
+  return [`exec ${pods.at(-1)} CoreDNS-1.0`, ...pods.map((pod) => `logs [pod/${pod}/echo] ready`)].join('\n');
 }
 
 /** What the callers of a trial print. */
 export function calls(script) {
-  const own = /io\.kubernetes\.cri\.sandbox-name":"(echo-\d+)"/.exec(script)[1];
+  const own = /\bPOD='?(echo-\d+)/.exec(script)[1];
   const words = script.matchAll(
     /s_until (?:'\\'')?'?((?:pod|large|dns|search|service|self|outside|host|host-service|host-port|exempt|denied) [^\s']+)/g,
   );

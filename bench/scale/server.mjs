@@ -1,7 +1,10 @@
 // Many hosts in one process: an SSH server on every address of 127.0.0.0/8 that speaks the protocol of src/remote/script.ts and runs nothing.
 import { once } from 'node:events';
 import ssh2 from 'ssh2';
-import { calls, examined, gathered, STAMP, trial, wellBeing } from './answers.mjs';
+import { ETCDCTL } from '../../dist/src/components/etcd.js';
+import { KUBECTL } from '../../dist/src/components/topology.js';
+import { calls, examined, execAndLogs, gathered, memberList, STAMP, wellBeing } from './answers.mjs';
+import { apiOf } from './api.mjs';
 
 /** `world`: hosts, their states, the `version` that runs, and the one that a verification finds `reached`. It may change at any time. */
 export async function startServer(hostKey, world) {
@@ -32,9 +35,11 @@ function serve(channel, { marker, host, world }) {
   channel.on('error', () => {});
   channel.write(`${marker} ${pid} ${pid}\n`);
   channel.stderr.write(`${marker}\n`);
-  const end = (text) => {
-    channel.write(`${text}${marker}.${pid}`);
-    channel.exit(0);
+  const end = (output) => {
+    const { stdout = '', stderr = '', code = 0 } = typeof output === 'string' ? { stdout: output } : output;
+    if (stderr !== '') channel.stderr.write(stderr);
+    channel.write(`${stdout}${marker}.${pid}`);
+    channel.exit(code);
     channel.end();
   };
   const look = () => {
@@ -51,10 +56,18 @@ function serve(channel, { marker, host, world }) {
       size = all.length - count - 1 - length;
       pending = [];
       channel.write(`${marker}\n`);
+      if (script.replace(/^cat \| /, '').startsWith(`${KUBECTL} --request-timeout=`)) {
+        const input = [all.subarray(all.length - size)];
+        hear = (chunk) => input.push(chunk);
+        return void channel.on('end', () => end(apiOf(world).kubectl(script.trim(), Buffer.concat(input).toString())));
+      }
       const lasting = opening(script, world);
       if (lasting !== undefined) {
         channel.write(lasting.said);
-        channel.on('end', () => end(''));
+        channel.on('end', () => {
+          lasting.close?.();
+          end('');
+        });
         wanted = Infinity;
         hear = lines(lasting.hear ?? (() => ''), (text) => channel.write(text));
         hear(all.subarray(all.length - size));
@@ -80,9 +93,9 @@ function inputOf(script) {
 }
 
 /** What a script says at first that goes on until its input ends, and then to each line. */
-function opening(script, { hosts }) {
+function opening(script, world) {
   if (script.includes('"$RUN/lock"')) return { said: `locked ${STAMP}\n` };
-  if (script.includes('/verify.lock')) return { said: trial(script, hosts) };
+  if (script.includes('/verify.lock')) return { said: '@created\n', close: apiOf(world).smokeTest(script) };
   return script.includes('perl -MSocket -MPOSIX') ? { said: '', hear: passage } : undefined;
 }
 
@@ -105,19 +118,22 @@ function lines(answerTo, say) {
 
 function answer(script, host, world) {
   const state = world.states?.[host.name];
-  // The API has those that were installed.
+  // etcd has those that were installed.
   if (script.includes('=====state====='))
-    return gathered(host, { ...world, state, hosts: world.hosts.filter(({ name }) => world.states?.[name]) });
+    return gathered(host, { ...world, state, api: apiOf(world), hosts: world.hosts.filter(({ name }) => world.states?.[name]) });
   const token = /^TOKEN=(\w+)$/m.exec(script)?.[1];
+  if (token && !script.includes('rm -f "$VAR/owned"')) apiOf(world).register(host);
   // The last thing that a host which is given back is told.
   if (token && script.includes('rm -f "$VAR/owned"')) delete world.states[host.name];
   if (token) return [...script.matchAll(/^s_begin (\d+) /gm)].map(([, i]) => `@${token} started ${i}\n@${token} done ${i}\n`).join('');
   const probes = [...script.matchAll(/^printf '\\n@probe %s\\n' (\S+); cat /gm)].map(([, id]) => id);
   if (probes.length > 0) {
-    const all = probes.includes('log') ? examined(host) : wellBeing(host, { hosts: world.hosts, version: world.reached, script });
+    const all = probes.includes('log') ? examined(host) : wellBeing(host, { hosts: world.hosts, script });
     const text = (id) => (typeof all[id] === 'function' ? all[id]() : all[id]);
     return `${probes.map((id) => `\n@probe ${id}\n${text(id) ?? ''}`).join('')}\n@probe end\n`;
   }
-  if (/ get --raw '[^']*\?limit=/.test(script)) return '{"metadata":{},"items":[]}';
-  return script.includes('io.kubernetes.cri.sandbox-name') ? calls(script) : '';
+  if (/^PODS=/m.test(script)) return execAndLogs(script);
+  if (script.includes('--print-value-only | head')) return 'k8s:enc:secretbox:v1:key1:';
+  if (script.startsWith(ETCDCTL)) return script.includes(' member list ') ? memberList(world.hosts) : '{}';
+  return script.includes('io.kubernetes.pod.name=') ? calls(script) : '';
 }

@@ -6,32 +6,33 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import { bug, codeOf, SlipwayError } from '../base/errors.ts';
 import { syncDirectory, syncFile, unlessMissing } from '../base/files.ts';
-import { hasBytes, remember } from './cache.ts';
+import { hasDigest, remember } from './cache.ts';
 import { contentDigest, sumsText } from './digest.ts';
 import { sha256OfFile, writeFileDurably, writeStream } from './files.ts';
 import { bytesOf, bytesOfFile, tar, type Bytes } from './tar.ts';
-import type { Archive, BareFile, LockedArtefact } from './types.ts';
+import type { Archive, BareFile, LockedArtifact } from './types.ts';
 
 /**
- * Most archives are made for one run, which waits for them. Measured on the binaries of Kubernetes 1.37.2: level 9 takes six times as long for a tenth fewer
- * bytes, which pays on links below 10 Mbit/s; without any, SSH spends more on the bytes than unpacking does.
+ * Most archives are created for a single run, which waits for them. Measured on the Kubernetes 1.37.2 binaries, level 9 takes six times as
+ * long and saves a tenth of the size, which pays off only below 10 Mbit/s. Without compression, SSH spends more time on the extra bytes
+ * than decompression takes.
  */
 const ZSTD_LEVEL = 3;
 const GZIP_LEVEL = 6;
 
-/** Which archive is meant, and the cache that has it. */
+/** Identifies an archive and its cache directory. */
 export interface ArchiveName {
   directory: string;
-  locked: LockedArtefact;
+  locked: LockedArtifact;
   compression: Archive['compression'];
   bare: Archive['bare'];
 }
 
-/** The archive as made earlier, when it is there and whole. */
+/** The cached archive, if it exists and is intact. */
 export async function findArchive(name: ArchiveName): Promise<Archive | undefined> {
   const path = archivePath(name);
   const sha256 = (await unlessMissing(readFile(`${path}.sha256`, 'utf8')))?.trim();
-  if (!sha256 || !(await hasBytes(path, sha256))) return undefined;
+  if (!sha256 || !(await hasDigest(path, sha256))) return undefined;
   return { path, size: (await stat(path)).size, sha256, compression: name.compression, bare: name.bare };
 }
 
@@ -42,9 +43,9 @@ export interface ArchiveRequest extends ArchiveName {
 }
 
 /**
- * A flat tar: the artefact's files and SHA256SUMS; or the bare file. Each archive is one whole zstd frame or gzip member, so several can follow each other
- * in one stream. Throws ARTIFACT_CACHE_CORRUPT (failed) when a file turns out not to have the locked bytes while it is read, ARTIFACT_TOOL_MISSING
- * (failed) without the zstd program.
+ * Creates a flat tar of the artifact's files and SHA256SUMS, or just the bare file. Each archive is one zstd frame or gzip member, so
+ * archives can be concatenated in one stream. Throws ARTIFACT_CACHE_CORRUPT (failed) if a file does not match its locked digest, and
+ * ARTIFACT_TOOL_MISSING (failed) if zstd is not installed.
  */
 export async function makeArchive(request: ArchiveRequest): Promise<Archive> {
   const { locked, compression, bare, signal } = request;
@@ -56,7 +57,7 @@ export async function makeArchive(request: ArchiveRequest): Promise<Archive> {
     await (compression === 'zstd' ? zstd(content, temporary, { flags: zstdFlags(locked), signal }) : gzip(content, temporary, signal));
     await syncFile(temporary);
     const sha256 = await sha256OfFile(temporary);
-    // The sum first: an archive without its sum is made again, a sum without its archive as well.
+    // Write the checksum first. If either file is missing after an interruption, the archive is created again.
     await writeFileDurably(`${target}.sha256`, `${sha256}\n`);
     await rename(temporary, target);
     await syncDirectory(dirname(target));
@@ -69,8 +70,8 @@ export async function makeArchive(request: ArchiveRequest): Promise<Archive> {
 
 const modeOf = (file: string): number => (file.endsWith('.tar') ? 0o644 : 0o755);
 
-/** What a host makes of a bare archive of this artefact; undefined: it has several files, which want a tar. */
-export function bareFileOf({ files }: LockedArtefact): BareFile | undefined {
+/** The file that a host writes from this artifact's bare archive. Undefined if the artifact has several files and so needs a tar. */
+export function bareFileOf({ files }: LockedArtifact): BareFile | undefined {
   const [only, ...others] = Object.entries(files);
   if (only === undefined || others.length > 0) return undefined;
   const [name, sha256] = only;
@@ -90,7 +91,7 @@ async function contentOf({ locked, paths, bare }: ArchiveRequest): Promise<Bytes
   return files[0]!.content;
 }
 
-/** The same bytes; reading them to the end fails when their digest is another. */
+/** Wraps the content so that reading it to the end fails if its digest does not match. */
 function checked({ size, read }: Bytes, { path, sha256 }: { path: string; sha256: string }): Bytes {
   return {
     size,
@@ -111,10 +112,10 @@ function checked({ size, read }: Bytes, { path, sha256 }: { path: string; sha256
 }
 
 /**
- * Go binaries of one artefact have the runtime and more in common, which a window of 128 MB finds (a fifth less for etcd and containerd,
- * measured); it is what every decoder accepts, which then takes up to the size of the artefact in memory.
+ * The Go binaries of one artifact share the runtime and other code, which a 128 MB window deduplicates (a fifth smaller for etcd and
+ * containerd, measured). Every decoder accepts this window, and then needs at most the artifact's size in memory.
  */
-function zstdFlags({ files }: LockedArtefact): string[] {
+function zstdFlags({ files }: LockedArtifact): string[] {
   return [`-${ZSTD_LEVEL}`, ...(Object.keys(files).length > 1 ? ['--long=27'] : [])];
 }
 
@@ -133,7 +134,7 @@ async function zstd(
   });
   const [written, compressed] = await Promise.allSettled([pipeline(Readable.from(content.read()), child.stdin), child]);
   if (compressed.status === 'fulfilled' && written.status === 'fulfilled') return;
-  // The reader's error says why; zstd's then only says that its input ended.
+  // Prefer the reader's error, because zstd's only says that its input ended.
   if (written.status === 'rejected' && codeOf(written.reason) !== 'EPIPE' && codeOf(written.reason) !== 'ERR_STREAM_PREMATURE_CLOSE')
     throw written.reason;
   const error: unknown = compressed.status === 'rejected' ? compressed.reason : (written as PromiseRejectedResult).reason;

@@ -1,19 +1,20 @@
+import { isAddonImage, isChart } from './addon-artifacts.ts';
 import { recipeOf } from './go/recipes.ts';
 import { isPackages, packageFile } from './package-names.ts';
-import type { Artefact } from './types.ts';
+import type { Artifact } from './types.ts';
 
-/** An artefact with what is known of it; `files` has the digests of cluster.lock, and is empty while there are none. */
-export interface Material extends Pick<Artefact, 'name' | 'version' | 'arch'> {
+/** An artifact with its known details. `files` has the digests from cluster.lock, and is empty until the artifact is locked. */
+export interface Material extends Pick<Artifact, 'name' | 'version' | 'arch'> {
   source?: string | undefined;
   files: Readonly<Record<string, string>>;
 }
 
 export interface Inventory {
   cluster: { name: string; version: string };
-  /** Of Slipway. */
+  /** The Slipway version. */
   version: string;
   materials: readonly Material[];
-  /** Names of packages that hosts take from their own package sources, in the version that these have. */
+  /** Packages that hosts install from their own repositories, in whatever version those provide. */
   hostPackages: readonly string[];
 }
 
@@ -40,13 +41,13 @@ export function billOfMaterials({ cluster, version, materials, hostPackages }: I
       component: { type: 'platform', 'bom-ref': 'cluster', name: cluster.name, version: cluster.version },
     },
     components: [
-      ...materials.flatMap((material) => (isPackages(material) ? packagesOf(material) : [artefact(material)])),
+      ...materials.flatMap((material) => (isPackages(material) ? packagesOf(material) : [artifact(material)])),
       ...hostPackages.map((name): Component => ({ type: 'application', 'bom-ref': `host-package/${name}`, name })),
     ],
   };
 }
 
-function artefact(material: Material): Component {
+function artifact(material: Material): Component {
   const { name, version, arch, files } = material;
   const purl = golang(material);
   return {
@@ -60,13 +61,13 @@ function artefact(material: Material): Component {
   };
 }
 
-/** Upstream builds its releases from the same modules as we do, and advisories name those. */
+/** The Go module's package URL. Upstream releases are built from the same modules, and security advisories name them. */
 function golang(material: Material): string | undefined {
-  const [build] = recipeOf(material).go;
-  return build && `pkg:golang/${build.module}@${encodeURIComponent(build.version)}?goarch=${material.arch}&goos=linux`;
+  const [build] = isChart(material) || isAddonImage(material) ? [] : recipeOf(material).go;
+  return build && `pkg:golang/${build.module}@${encodeURIComponent(build.version)}?goarch=${material.arch}&goos=${build.os ?? 'linux'}`;
 }
 
-/** Each package by itself, because advisories speak of packages. */
+/** One component per package, because security advisories refer to packages. */
 function packagesOf({ name: set, arch, source = '', files }: Material): Component[] {
   const system = set.replace('packages-', '');
   const [distribution = ''] = system.split('-');

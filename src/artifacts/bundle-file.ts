@@ -7,11 +7,11 @@ import { sha256Of } from '../base/digest.ts';
 import { codeOf, SlipwayError, messageOf } from '../base/errors.ts';
 import { formats, refuseNewer } from '../formats/versions.ts';
 import { formatLock } from './lock-file.ts';
-import { lockedArtefactSchema, plainName, sha256 } from './schema.ts';
+import { lockedArtifactSchema, plainName, sha256 } from './schema.ts';
 import { BLOCK, bytesOf, header, padded, tar, type Bytes } from './tar.ts';
-import type { LockedArtefact } from './types.ts';
+import type { LockedArtifact } from './types.ts';
 
-/** A file in a bundle: the archive of one artefact. */
+/** A file in a bundle: the archive of one artifact. */
 export interface Member {
   name: string;
   size: number;
@@ -19,30 +19,30 @@ export interface Member {
 }
 
 export interface Contents {
-  artifacts: readonly LockedArtefact[];
+  artifacts: readonly LockedArtifact[];
   /** In the order of the file. */
   members: readonly Member[];
-  /** sha256 of everything that the bundle says about itself; two bundles with the same digest have the same bytes. */
+  /** The sha256 of the bundle's table of contents. Two bundles with the same digest are identical. */
   digest: string;
 }
 
-/** Sorts before every name of an artefact: whoever reads a bundle finds it first. */
+/** Sorts before every artifact name, so it is the first entry of a bundle. */
 const CONTENTS = 'CONTENTS.yaml';
 const MODE = 0o644;
-/** What a bundle of a thousand artefacts would not reach. */
+/** More than enough for a bundle of a thousand artifacts. */
 const CONTENTS_LIMIT = 16 << 20;
 
 const contentsSchema = z.strictObject({
   version: z.literal(formats.bundle.version),
-  artifacts: z.array(lockedArtefactSchema),
+  artifacts: z.array(lockedArtifactSchema),
   members: z.array(z.strictObject({ name: plainName, size: z.int().nonnegative(), sha256 })),
 });
 
 /**
- * The bytes of a bundle: a tar of `CONTENTS.yaml` and the members, which any tar can read. The contents name every member with its size and
- * sha256 and end with a digest of themselves, so that no byte of the file is beyond doubt.
+ * A bundle is a standard tar of `CONTENTS.yaml` and the members. `CONTENTS.yaml` lists each member's size and sha256 and ends with its own
+ * digest, so every byte of the bundle can be verified.
  */
-export function bundleBytes(artifacts: readonly LockedArtefact[], members: readonly (Member & { content: Bytes })[]): Bytes {
+export function bundleBytes(artifacts: readonly LockedArtifact[], members: readonly (Member & { content: Bytes })[]): Bytes {
   const sorted = [...members].sort((a, b) => (a.name < b.name ? -1 : 1));
   const list = stringify({ members: sorted.map(({ name, size, sha256: digest }) => ({ name, size, sha256: digest })) });
   const text = `${formatLock({ version: 1, artifacts })}${list}`;
@@ -52,13 +52,13 @@ export function bundleBytes(artifacts: readonly LockedArtefact[], members: reado
   ]);
 }
 
-/** What a bundle says it has; its members are not read. Throws ARTIFACT_BUNDLE_MISSING, ARTIFACT_BUNDLE_INVALID (usage). */
+/** Reads a bundle's table of contents, but not its members. Throws ARTIFACT_BUNDLE_MISSING, ARTIFACT_BUNDLE_INVALID (usage). */
 export async function readContents(path: string): Promise<Contents> {
   return (await readHead(path)).contents;
 }
 
 export interface MemberRange extends Member {
-  /** Where its first byte is, and the byte after its last. */
+  /** The offset of its first byte. `end` is exclusive. */
   start: number;
   end: number;
 }
@@ -76,8 +76,8 @@ export interface ReadOptions {
   signal?: AbortSignal | undefined;
 }
 
-/** Reads every byte of a bundle and compares it with what it must be. Throws as readContents. */
-export async function checkEveryByte(path: string, { onBytes, signal }: ReadOptions = {}): Promise<Contents> {
+/** Verifies every byte of a bundle. Throws like readContents. */
+export async function verifyBundleFile(path: string, { onBytes, signal }: ReadOptions = {}): Promise<Contents> {
   const { contents, end } = await readHead(path);
   const expected = ranges(contents, end);
   const total = (expected.at(-1)?.paddedEnd ?? end) + 2 * BLOCK;

@@ -6,8 +6,8 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { isCode, SlipwayError, messageOf } from '../base/errors.ts';
 import { syncFile } from '../base/files.ts';
-import { bundleBytes, bundleInvalid, checkEveryByte, memberRange, readContents, type Contents, type ReadOptions } from './bundle-file.ts';
-import { isRead, makeCache, rememberRead } from './cache.ts';
+import { bundleBytes, bundleInvalid, verifyBundleFile, memberRange, readContents, type Contents, type ReadOptions } from './bundle-file.ts';
+import { isUnchangedSinceVerified, makeCache, recordVerifiedFile } from './cache.ts';
 import { contentDigest } from './digest.ts';
 import { sha256OfFile, writeStream } from './files.ts';
 import { lockedIn } from './locked.ts';
@@ -15,7 +15,7 @@ import { progressClock } from './progress.ts';
 import type { FetchOptions, Source } from './source.ts';
 import type { Store } from './store.ts';
 import { bytesOfFile } from './tar.ts';
-import type { Artefact, LockedArtefact } from './types.ts';
+import type { Artifact, LockedArtifact } from './types.ts';
 
 export type { Contents } from './bundle-file.ts';
 export { readContents } from './bundle-file.ts';
@@ -24,7 +24,7 @@ export interface BundlePart {
   /** Where its archive comes from. */
   store: Pick<Store, 'archive'>;
   /** Resolved by that store. */
-  locked: LockedArtefact;
+  locked: LockedArtifact;
 }
 
 export interface BundleRequest {
@@ -32,11 +32,11 @@ export interface BundleRequest {
   path: string;
   signal?: AbortSignal | undefined;
   /** Called for each archive that is ready, and while the file is written. */
-  onArchive?: ((locked: LockedArtefact) => void) | undefined;
+  onArchive?: ((locked: LockedArtifact) => void) | undefined;
   onBytes?: ((done: number, total: number) => void) | undefined;
 }
 
-/** Writes everything into one file for a hall without a network. The same artefacts give the same bytes. */
+/** Writes all artifacts into one file for air-gapped installation. The same artifacts always give the same bytes. */
 export async function writeBundle({ parts, path, signal, onArchive, onBytes }: BundleRequest): Promise<void> {
   const members = await Promise.all(
     parts.map(async ({ store, locked }) => {
@@ -69,7 +69,7 @@ export async function writeBundle({ parts, path, signal, onArchive, onBytes }: B
   }
 }
 
-/** Reads every byte of a bundle, unless this machine has done so before and the file has not been touched since. Throws as readContents. */
+/** Verifies a whole bundle, unless this machine has already verified it and the file is unchanged. Throws like readContents. */
 export async function verifyOnce(
   path: string,
   { cacheDirectory, ...options }: ReadOptions & { cacheDirectory: string },
@@ -77,19 +77,19 @@ export async function verifyOnce(
   const contents = await readContents(path);
   await makeCache(cacheDirectory);
   const record = join(cacheDirectory, 'bundles', `${contents.digest}.seen`);
-  if (await isRead(path, record)) return contents;
-  await checkEveryByte(path, options);
-  await rememberRead(path, record);
+  if (await isUnchangedSinceVerified(path, record)) return contents;
+  await verifyBundleFile(path, options);
+  await recordVerifiedFile(path, record);
   return contents;
 }
 
-/** Throws ARTIFACT_NOT_IN_BUNDLE (refused), for all that is missing at once. */
-export function requireInBundle({ artifacts }: Pick<Contents, 'artifacts'>, wanted: readonly Artefact[], path: string): void {
-  const missing = wanted.filter((artefact) => !lockedIn({ artifacts }, artefact));
+/** Throws ARTIFACT_NOT_IN_BUNDLE (refused), listing all missing artifacts. */
+export function requireInBundle({ artifacts }: Pick<Contents, 'artifacts'>, wanted: readonly Artifact[], path: string): void {
+  const missing = wanted.filter((artifact) => !lockedIn({ artifacts }, artifact));
   if (missing.length === 0) return;
-  const words = ({ name, version, arch }: Omit<Artefact, 'files'>): string => `${name} ${version} ${arch}`;
+  const words = ({ name, version, arch }: Omit<Artifact, 'files'>): string => `${name} ${version} ${arch}`;
   const architectures = new Set(artifacts.map(({ arch }) => arch));
-  const foreign = [...new Set(missing.map(({ arch }) => arch))].filter((arch) => !architectures.has(arch));
+  const foreign = [...new Set(missing.map(({ arch }) => arch))].filter((arch) => arch !== 'all' && !architectures.has(arch));
   const what =
     foreign.length > 0
       ? `has nothing for ${foreign.join(' and ')}`
@@ -105,34 +105,34 @@ export function requireInBundle({ artifacts }: Pick<Contents, 'artifacts'>, want
   });
 }
 
-/** The artefacts of a bundle file, checked against the digests in it. */
+/** The artifacts of a bundle file, checked against the digests in it. */
 export function bundleSource(path: string): Source {
   let contents: Promise<Contents> | undefined;
-  const entryOf = async (artefact: Artefact): Promise<LockedArtefact> => {
+  const entryOf = async (artifact: Artifact): Promise<LockedArtifact> => {
     const { artifacts } = await (contents ??= readContents(path));
-    requireInBundle({ artifacts }, [artefact], path);
-    return lockedIn({ artifacts }, artefact)!;
+    requireInBundle({ artifacts }, [artifact], path);
+    return lockedIn({ artifacts }, artifact)!;
   };
   return {
-    async identify({ artefact }) {
-      const { source, files } = await entryOf(artefact);
+    async identify({ artifact }) {
+      const { source, files } = await entryOf(artifact);
       return { source, recipe: `bundle ${contentDigest(files)}` };
     },
     async fetch(wanted, options) {
       const clock = progressClock(options, () => path);
-      for (const { artefact } of wanted) {
-        const entry = await entryOf(artefact);
-        clock.started(artefact);
-        const onBytes = (done: number, total: number): void => clock.working(artefact, { bytes: { done, total } });
-        await options.deliver({ artefact, source: entry.source, files: await unpack(entry, path, { ...options, onBytes }) });
-        clock.finished(artefact);
+      for (const { artifact } of wanted) {
+        const entry = await entryOf(artifact);
+        clock.started(artifact);
+        const onBytes = (done: number, total: number): void => clock.working(artifact, { bytes: { done, total } });
+        await options.deliver({ artifact, source: entry.source, files: await unpack(entry, path, { ...options, onBytes }) });
+        clock.finished(artifact);
       }
     },
   };
 }
 
 async function unpack(
-  entry: LockedArtefact,
+  entry: LockedArtifact,
   path: string,
   { directory, signal, onBytes }: Pick<FetchOptions, 'directory' | 'signal'> & Required<Pick<ReadOptions, 'onBytes'>>,
 ): Promise<Record<string, string>> {
@@ -149,13 +149,13 @@ async function unpack(
     }
   };
   const members = Object.fromEntries(Object.keys(entry.files).map((file) => [file, file]));
-  const { isOurFault, unpack: unpackTar } = await import('./unpack.ts');
+  const { isLocalFailure, unpack: unpackTar } = await import('./unpack.ts');
   let files: Record<string, string>;
   try {
     files = await unpackTar(archive(), { compression: 'zstd', directory: place, members, signal });
   } catch (error) {
     signal?.throwIfAborted();
-    throw isOurFault(error) ? error : bundleInvalid(path, `${name}: ${messageOf(error)}`);
+    throw isLocalFailure(error) ? error : bundleInvalid(path, `${name}: ${messageOf(error)}`);
   }
   const got = hash.digest('hex');
   if (got !== sha256) throw bundleInvalid(path, `${name}: expected sha256 ${sha256}, got ${got}`);
@@ -167,7 +167,7 @@ async function unpack(
   return files;
 }
 
-function memberOf({ name, version, arch }: Pick<LockedArtefact, 'name' | 'version' | 'arch'>): string {
+function memberOf({ name, version, arch }: Pick<LockedArtifact, 'name' | 'version' | 'arch'>): string {
   return `${name}-${version}-${arch}.tar.zst`;
 }
 
@@ -180,4 +180,18 @@ function unwritable(path: string, error: unknown): unknown {
     hint: 'Free disk space or fix the write permissions, or name another file with -o.',
     cause: error,
   });
+}
+
+/** The bundle that a cluster file takes its artifacts from. */
+export interface Bundle {
+  path: string;
+  /**
+   * Verifies the bundle once and compares it with cluster.lock. Throws ARTIFACT_BUNDLE_MISSING, ARTIFACT_BUNDLE_INVALID,
+   * ARTIFACT_LOCK_MISMATCH.
+   */
+  verify(options?: ReadOptions): Promise<Contents>;
+  /** Throws ARTIFACT_NOT_IN_BUNDLE or ARTIFACT_NOT_LOCKED (refused), each listing all missing artifacts. */
+  require(wanted: readonly Artifact[]): Promise<void>;
+  /** The bundle's artifacts. Empty if the bundle is no longer usable, because an installed cluster does not need it. */
+  artifacts(): Promise<readonly LockedArtifact[]>;
 }

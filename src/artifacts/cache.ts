@@ -8,31 +8,31 @@ import { syncDirectory, syncFile, unlessMissing } from '../base/files.ts';
 import { DAY } from '../base/time.ts';
 import { isDiskError, sha256OfFile, writeFileDurably } from './files.ts';
 import type { Identity } from './source.ts';
-import { lockedArtefactSchema } from './schema.ts';
+import { lockedArtifactSchema } from './schema.ts';
 import { parseJson } from '../base/json.ts';
-import type { Artefact, LockedArtefact } from './types.ts';
+import type { Artifact, LockedArtifact } from './types.ts';
 
 /**
- * Files by the sha256 of their bytes, and an index that says which files an artefact from a certain source has. Several processes may
- * use the same directory: everything appears by rename, so that a name is missing or whole.
+ * A content-addressed file store (sha256), with an index of the files of each artifact and source. Several processes may share the
+ * directory, because every file is created by an atomic rename.
  */
 export interface Cache {
   directory: string;
-  /** The path of the file with these bytes; undefined when it is not there. A file with other bytes is removed, and does not count. */
+  /** The path of the file with this digest, or undefined if it is not cached. A corrupt file is removed and counts as missing. */
   find(sha256: string): Promise<string | undefined>;
-  /** Moves a file of the same file system in, and returns its sha256. */
+  /** Moves a file from the same file system into the cache, and returns its sha256. */
   add(path: string): Promise<string>;
-  /** Has the file at `path` read again the next time it is asked for. */
+  /** Makes the next lookup verify the content of the file at `path` again. */
   forget(path: string): Promise<void>;
-  lookUp(artefact: Artefact, identity: Identity): Promise<LockedArtefact | undefined>;
-  record(locked: LockedArtefact, identity: Identity): Promise<void>;
-  /** What any source has made of an artefact so far. */
-  made(artefact: Artefact): Promise<LockedArtefact[]>;
+  lookUp(artifact: Artifact, identity: Identity): Promise<LockedArtifact | undefined>;
+  record(locked: LockedArtifact, identity: Identity): Promise<void>;
+  /** The cached entries of an artifact, from any source. */
+  made(artifact: Artifact): Promise<LockedArtifact[]>;
   /** A new empty directory on the same file system. */
   temporaryDirectory(): Promise<string>;
 }
 
-/** What is remembered of a file whose bytes were read and found right. The change time cannot be set back by whoever alters the file. */
+/** The metadata of a file whose content was verified. Unlike mtime, ctime cannot be reset after modifying the file. */
 interface Seen {
   size: string;
   mtime: string;
@@ -44,15 +44,15 @@ const seenSchema = z.object({ size: z.string(), mtime: z.string(), ctime: z.stri
 
 export function openCache(directory: string): Cache {
   const blobPath = (sha256: string): string => join(directory, 'blobs', sha256.slice(0, 2), sha256);
-  const indexDirectory = ({ name, version }: Omit<Artefact, 'files'>): string => join(directory, 'index', name, version);
-  const indexPath = (artefact: Omit<Artefact, 'files'>, { source, recipe }: Identity): string =>
-    join(indexDirectory(artefact), `${artefact.arch}-${sha256Of(`${source}\n${recipe}`).slice(0, 16)}.json`);
+  const indexDirectory = ({ name, version }: Omit<Artifact, 'files'>): string => join(directory, 'index', name, version);
+  const indexPath = (artifact: Omit<Artifact, 'files'>, { source, recipe }: Identity): string =>
+    join(indexDirectory(artifact), `${artifact.arch}-${sha256Of(`${source}\n${recipe}`).slice(0, 16)}.json`);
 
   return {
     directory,
     async find(sha256) {
       const path = blobPath(sha256);
-      return (await hasBytes(path, sha256)) ? path : undefined;
+      return (await hasDigest(path, sha256)) ? path : undefined;
     },
     async add(path) {
       await chmod(path, 0o555);
@@ -68,20 +68,20 @@ export function openCache(directory: string): Cache {
     async forget(path) {
       await rm(recordPath(path), { force: true });
     },
-    async lookUp(artefact, identity) {
-      const text = await unlessMissing(readFile(indexPath(artefact, identity), 'utf8'));
-      return text === undefined ? undefined : parseJson(text, lockedArtefactSchema);
+    async lookUp(artifact, identity) {
+      const text = await unlessMissing(readFile(indexPath(artifact, identity), 'utf8'));
+      return text === undefined ? undefined : parseJson(text, lockedArtifactSchema);
     },
     async record(locked, identity) {
       const path = indexPath(locked, identity);
       await mkdir(dirname(path), { recursive: true });
       await writeFileDurably(path, JSON.stringify(locked, undefined, 2) + '\n');
     },
-    async made(artefact) {
-      const names = ((await unlessMissing(readdir(indexDirectory(artefact)))) ?? []).sort();
-      const own = names.filter((name) => name.startsWith(`${artefact.arch}-`) && name.endsWith('.json'));
-      const texts = await Promise.all(own.map((name) => unlessMissing(readFile(join(indexDirectory(artefact), name), 'utf8'))));
-      return texts.flatMap((text) => parseJson(text ?? '', lockedArtefactSchema) ?? []);
+    async made(artifact) {
+      const names = ((await unlessMissing(readdir(indexDirectory(artifact)))) ?? []).sort();
+      const own = names.filter((name) => name.startsWith(`${artifact.arch}-`) && name.endsWith('.json'));
+      const texts = await Promise.all(own.map((name) => unlessMissing(readFile(join(indexDirectory(artifact), name), 'utf8'))));
+      return texts.flatMap((text) => parseJson(text ?? '', lockedArtifactSchema) ?? []);
     },
     async temporaryDirectory() {
       const parent = join(directory, 'tmp');
@@ -92,10 +92,10 @@ export function openCache(directory: string): Cache {
 }
 
 /**
- * Makes sure that nobody else can put anything into a cache, whose files are trusted by what is remembered of them. Throws ARTIFACT_CACHE_UNSAFE
- * (refused). Nothing happens where there is none yet.
+ * Ensures that other users cannot write to the cache, because its files are trusted based on recorded metadata. Does nothing if the cache
+ * does not exist. Throws ARTIFACT_CACHE_UNSAFE (refused).
  */
-export async function closeToOthers(directory: string): Promise<void> {
+export async function secureCacheDirectory(directory: string): Promise<void> {
   const entry = await unlessMissing(lstat(directory));
   if (!entry) return;
   const ours = entry.uid === process.getuid?.();
@@ -115,22 +115,22 @@ export async function closeToOthers(directory: string): Promise<void> {
     });
   if (ours && (entry.mode & 0o077) !== 0)
     await chmod(directory, 0o700).catch((error: unknown) => {
-      // On a read-only mount it is enough that others could not write there.
+      // On a read-only mount, it is enough that other users have no write permission.
       if (codeOf(error) !== 'EROFS' || (entry.mode & 0o020) !== 0) throw error;
     });
 }
 
-/** The same, for who is about to write there. */
+/** Creates the cache directory if necessary, and applies `secureCacheDirectory`. */
 export async function makeCache(directory: string): Promise<void> {
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  await closeToOthers(directory);
+  await secureCacheDirectory(directory);
 }
 
-/** Whether the file has these bytes: by what is remembered of it, else by reading it. A file with other bytes is removed. */
-export async function hasBytes(path: string, sha256: string): Promise<boolean> {
+/** Whether the file has this digest. It is read only if its metadata has changed since it was verified. A corrupt file is removed. */
+export async function hasDigest(path: string, sha256: string): Promise<boolean> {
   const now = await seenNow(path);
   if (!now) return false;
-  // What is damaged counts as absent: it can be made again.
+  // A damaged record counts as missing, because it can be recreated.
   const before = parseJson((await unlessMissing(readFile(recordPath(path), 'utf8'))) ?? '', seenSchema);
   if (before && same(before, now)) return true;
   if ((await sha256OfFile(path)) === sha256) {
@@ -143,15 +143,15 @@ export async function hasBytes(path: string, sha256: string): Promise<boolean> {
   return false;
 }
 
-/** Whether a file that lies elsewhere is as it was when `rememberRead` was called with the same record. */
-export async function isRead(path: string, record: string): Promise<boolean> {
+/** Whether a file outside the cache is unchanged since `recordVerifiedFile` was called with the same record. */
+export async function isUnchangedSinceVerified(path: string, record: string): Promise<boolean> {
   const now = await seenNow(path);
   const before = parseJson((await unlessMissing(readFile(record, 'utf8'))) ?? '', seenSchema);
   return now !== undefined && before !== undefined && same(before, now);
 }
 
-/** It only saves reading the file again, so a cache that is full or read-only does without. */
-export async function rememberRead(path: string, record: string): Promise<void> {
+/** Records a verified file's metadata. This is only an optimization, so a full or read-only cache is not an error. */
+export async function recordVerifiedFile(path: string, record: string): Promise<void> {
   const seen = await seenNow(path);
   if (!seen) return;
   const temporary = `${record}.${randomUUID()}`;
@@ -160,15 +160,15 @@ export async function rememberRead(path: string, record: string): Promise<void> 
     await writeFile(temporary, JSON.stringify(seen));
     await rename(temporary, record);
   } catch (error) {
-    // Of a directory that cannot be made, Node.js may say that it is missing.
+    // Node.js may report ENOENT for a directory that cannot be created.
     if (!isDiskError(error) && codeOf(error) !== 'ENOENT') throw error;
     await rm(temporary, { force: true }).catch(() => undefined);
   }
 }
 
-/** Remembers that the bytes of a file are what its name or its description says. */
+/** Records that a cached file matches its expected digest. */
 export async function remember(path: string): Promise<void> {
-  await rememberRead(path, recordPath(path));
+  await recordVerifiedFile(path, recordPath(path));
 }
 
 async function removeFile(path: string): Promise<void> {

@@ -13,23 +13,23 @@ export async function sha256OfFile(path: string, signal?: AbortSignal): Promise<
   return hash.digest('hex');
 }
 
-/** A stream into a file, which is there when this resolves: one that is opened later could appear after whoever gave it up has removed it. */
+/** Opens a write stream whose file exists once this resolves. A lazily opened file could appear after the caller has cleaned it up. */
 export async function writeStream(path: string, flags: 'w' | 'a' = 'w'): Promise<Writable> {
   return (await open(path, flags)).createWriteStream();
 }
 
-/** The bytes are on the disk when this returns, and the name always holds either the old text or the new one. */
+/** Writes a file atomically, and syncs it to disk before returning. */
 export async function writeFileDurably(path: string, text: string): Promise<void> {
   await writeFileAtomic(path, text);
   await syncDirectory(dirname(path));
 }
 
-/** Whether our own disk refused: full, read-only, broken, not ours. */
+/** Whether the error comes from the local disk: full, read-only, failing, or access denied. */
 export function isDiskError(error: unknown): boolean {
   return isCode(error, 'ENOSPC', 'EDQUOT', 'EACCES', 'EPERM', 'EROFS', 'ENOTDIR', 'EIO');
 }
 
-/** Turns what the file system refuses into ARTIFACT_CACHE_UNUSABLE (failed). */
+/** Turns a disk error into ARTIFACT_CACHE_UNUSABLE (failed). */
 export function cacheError(directory: string, error: unknown): unknown {
   if (!isDiskError(error)) return error;
   return new SlipwayError(`The cache ${directory} cannot be used: ${messageOf(error)}`, {

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { LineCounter, parseDocument, stringify } from 'yaml';
 import { SlipwayError, SlipwayErrors, messageOf } from '../base/errors.ts';
 import { unlessMissing } from '../base/files.ts';
@@ -8,7 +9,7 @@ import { formats, refuseNewer, versionIn } from '../formats/versions.ts';
 import { writeFileDurably } from './files.ts';
 import { lockedIn } from './locked.ts';
 import { lockSchema } from './schema.ts';
-import type { Artefact, Lock, LockedArtefact } from './types.ts';
+import type { Artifact, Lock, LockedArtifact } from './types.ts';
 
 export const emptyLock: Lock = { version: 1, artifacts: [] };
 
@@ -26,7 +27,7 @@ export async function readLock(path: string): Promise<Lock> {
   return text === undefined ? emptyLock : lockOf(path)(text);
 }
 
-/** A run looks at its lock several times, and seldom finds another. */
+/** Memoized, because a run reads the lock file several times and it rarely changes. */
 const lockOf = oncePerText((path) => oncePerText((text) => parseLock(text, path)));
 
 /** Throws ARTIFACT_LOCK_INVALID (usage) and ARTIFACT_LOCK_TOO_NEW (refused); `file` is named in the error. */
@@ -87,14 +88,14 @@ export async function writeLock(path: string, lock: Lock): Promise<boolean> {
 }
 
 /** The lock with these entries added or replaced. */
-export function mergeLock(lock: Lock, entries: readonly LockedArtefact[]): Lock {
+export function mergeLock(lock: Lock, entries: readonly LockedArtifact[]): Lock {
   return { version: 1, artifacts: [...lock.artifacts.filter((old) => !lockedIn({ artifacts: entries }, old)), ...entries] };
 }
 
-/** Throws ARTIFACT_NOT_LOCKED (refused), for all that the lock does not know at once. */
-export function requireLocked(lock: Lock, artefacts: readonly Omit<Artefact, 'files'>[], lockPath: string): void {
-  const missing = artefacts
-    .filter((artefact) => !lockedIn(lock, artefact))
+/** Throws ARTIFACT_NOT_LOCKED (refused), listing all artifacts that are missing from the lock file. */
+export function requireLocked(lock: Lock, artifacts: readonly Omit<Artifact, 'files'>[], lockPath: string): void {
+  const missing = artifacts
+    .filter((artifact) => !lockedIn(lock, artifact))
     .map(({ name, version, arch }) => `${name} ${version} (${arch})`);
   if (missing.length === 0) return;
   throw new SlipwayError(`${lockPath} has no entry for ${andMore(missing, 1)}`, {
@@ -106,8 +107,8 @@ export function requireLocked(lock: Lock, artefacts: readonly Omit<Artefact, 'fi
   });
 }
 
-/** Throws ARTIFACT_LOCK_MISMATCH (refused) when bytes are not those of the lock; all differences at once. */
-export function checkAgainstLock(lock: Lock, fetched: readonly LockedArtefact[], lockPath: string): void {
+/** Throws ARTIFACT_LOCK_MISMATCH (refused), listing all files whose digests differ from the lock file. */
+export function checkAgainstLock(lock: Lock, fetched: readonly LockedArtifact[], lockPath: string): void {
   const errors = fetched.flatMap((got) => {
     const expected = lockedIn(lock, got);
     if (!expected) return [];
@@ -142,4 +143,9 @@ function differencesOf(expected: Readonly<Record<string, string>>, got: Readonly
 
 function compare(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
+}
+
+/** `cluster.lock` beside the cluster file. */
+export function lockPathOf(clusterFile: string): string {
+  return join(dirname(clusterFile), 'cluster.lock');
 }

@@ -1,7 +1,10 @@
-import type { Artefact, Lock, LockedArtefact } from './types.ts';
+import type { Artifact, Lock, LockedArtifact } from './types.ts';
 
-/** The entry for an artefact's name, version and architecture. */
+/** The entry for an artifact's name, version and architecture. */
 export const lockedIn = (
   { artifacts }: Pick<Lock, 'artifacts'>,
-  { name, version, arch }: Omit<Artefact, 'files'>,
-): LockedArtefact | undefined => artifacts.find((entry) => entry.name === name && entry.version === version && entry.arch === arch);
+  { name, version, arch }: Omit<Artifact, 'files'>,
+): LockedArtifact | undefined => artifacts.find((entry) => entry.name === name && entry.version === version && entry.arch === arch);
+
+/** A key that uniquely identifies the artifact. */
+export const keyOf = ({ name, version, arch }: Omit<Artifact, 'files'>): string => `${name} ${version} ${arch}`;

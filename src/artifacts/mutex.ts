@@ -14,8 +14,8 @@ const STALE_MS = 30_000;
 const RETRY_MS = 200;
 
 /**
- * Runs `body` while holding the lock `PATH.lock`, so that two processes do not do the same work. The lock of a killed or suspended holder is taken over
- * after 30 s. Two holders at once are therefore possible, and harmless: the cache is consistent without a lock.
+ * Runs `body` while holding the lock `PATH.lock`, so that two processes do not do the same work. The lock of a killed or suspended holder
+ * is taken over after 30 s. Two holders at once are therefore possible, and harmless: the cache is consistent without a lock.
  */
 export async function withMutex<T>(path: string, options: MutexOptions, body: () => Promise<T>): Promise<T> {
   const release = await acquire(path, options);

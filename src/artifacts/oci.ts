@@ -60,7 +60,7 @@ export async function ociArchive(image: Image): Promise<Bytes> {
   return layoutArchive(image, manifest, [config, layer]);
 }
 
-/** An OCI layout of one manifest and the blobs it points to, under the name that the runtime shall know it by. */
+/** An OCI layout archive of one manifest and its blobs, annotated with the image name for the runtime. */
 export function layoutArchive(image: Pick<Image, 'reference' | 'arch'>, manifest: Blob, blobs: readonly Blob[]): Bytes {
   const index = {
     schemaVersion: 2,

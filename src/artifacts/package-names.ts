@@ -1,32 +1,32 @@
 import { SlipwayError } from '../base/errors.ts';
-import type { Artefact } from './types.ts';
+import type { Artifact } from './types.ts';
 
 /**
- * A distribution's packages are artefacts too, one for each system, whose files are named after the packages: `haproxy.deb`. Only bundles
- * have them; everywhere else a host's own package manager knows better what fits.
+ * OS packages are artifacts too: one per distribution release, with files named after the packages (`haproxy.deb`). Only bundles contain
+ * them; otherwise the host's package manager chooses the right versions.
  */
 export function packagesName(system: string): string {
   return `packages-${system}`;
 }
 
-/** What os-release(5) says, as one word: `debian-12`. */
+/** The distribution and version from os-release(5) as one word: `debian-12`. */
 export function systemOf({ id, versionId }: { id: string; versionId: string }): string {
   return `${id}-${versionId}`;
 }
 
-export function isPackages({ name }: Pick<Artefact, 'name'>): boolean {
+export function isPackages({ name }: Pick<Artifact, 'name'>): boolean {
   return name.startsWith('packages-');
 }
 
-/** The file of a package; names may have characters that file names of artefacts have not. */
+/** The file name for a package. Package names may contain characters that artifact file names cannot. */
 export function packageFile(name: string): string {
   return `${plain(name)}.deb`;
 }
 
-/** Debian releases by what os-release calls them. */
+/** Debian codenames, by os-release ID and version. */
 const codenames: Readonly<Record<string, string>> = { 'debian-11': 'bullseye', 'debian-12': 'bookworm', 'debian-13': 'trixie' };
 
-/** The systems whose packages can go into a bundle. */
+/** The distribution releases whose packages can be bundled. */
 export const bundledSystems: readonly string[] = Object.keys(codenames);
 
 /** Throws BUNDLE_SYSTEM_UNKNOWN (usage). */
@@ -40,7 +40,7 @@ export function codenameOf(system: string): string {
   });
 }
 
-/** What a file name of an artefact can be. */
+/** Replaces the characters that are not allowed in artifact file names. */
 export function plain(text: string): string {
   return text.replaceAll(/[^A-Za-z0-9._-]/g, '-');
 }

@@ -8,7 +8,7 @@ import { codeOf, SlipwayError, bug } from '../base/errors.ts';
 import { packageFile, packagesName, plain } from './package-names.ts';
 import { progressClock } from './progress.ts';
 import type { Source } from './source.ts';
-import type { Architecture, Artefact } from './types.ts';
+import type { Architecture, Artifact } from './types.ts';
 
 export interface PackagesRequest {
   /** `debian-12`. */
@@ -24,25 +24,25 @@ export interface PackagesRequest {
 }
 
 export interface Packages {
-  artefact: Artefact;
+  artifact: Artifact;
   source: Source;
-  /** Removes what apt left. */
+  /** Removes apt's temporary directory. */
   close(): Promise<void>;
 }
 
 interface Deb {
   name: string;
   version: string;
-  /** As apt prints it, with what makes these very bytes out. */
+  /** The line that apt prints, which identifies the exact file. */
   line: string;
 }
 
-/** What every host has that we can use at all: the essential packages, and those without which nobody gets to this point. */
+/** Packages that every usable host has: the essential ones, and those that Slipway cannot get this far without. */
 const PRESENT = ['?essential', 'apt', 'systemd'];
 
 /**
- * Asks apt, in a directory of its own, which packages the names need beyond what every host has, in their current versions. apt checks the
- * signatures of the archive. Throws ARTIFACT_TOOL_MISSING, PACKAGES_UNAVAILABLE (failed).
+ * Runs apt in a private directory to resolve the current versions of these packages and of their dependencies, except those that every host
+ * has. apt verifies the repository's signatures. Throws ARTIFACT_TOOL_MISSING, PACKAGES_UNAVAILABLE (failed).
  */
 export async function openPackages(request: PackagesRequest): Promise<Packages> {
   const { system, arch, names, sources } = request;
@@ -52,7 +52,7 @@ export async function openPackages(request: PackagesRequest): Promise<Packages> 
     for (const directory of ['lists/partial', 'cache/archives/partial']) await mkdir(join(root, directory), { recursive: true });
     await writeFile(join(root, 'status'), '');
     await writeFile(join(root, 'sources.list'), `${sources.map(withKeyring).join('\n')}\n`);
-    // Not among the arguments, which every user of this machine can read: a proxy may have a password.
+    // Use a file, because a proxy URL may contain a password and every local user can read command-line arguments.
     await writeFile(join(root, 'apt.conf'), ['Acquire::Retries "3"', ...request.options].map((option) => `${option};\n`).join(''));
     const apt = aptIn(root, request);
     await apt(['update']);
@@ -63,14 +63,14 @@ export async function openPackages(request: PackagesRequest): Promise<Packages> 
     const first = debs.find(({ name }) => name === names[0]);
     if (!first) throw bug(`apt has nothing to install for ${names.join(', ')}`);
     const content = sha256Of(debs.map(({ line }) => line).join('\n'));
-    const artefact: Artefact = {
+    const artifact: Artifact = {
       name: packagesName(system),
-      // Two sets of packages never have the same version, so that a newer one is no change of a locked one.
+      // Each set of packages gets a unique version, so that a newer set does not look like a modified locked one.
       version: `${plain(first.version)}-${content.slice(0, 8)}`,
       arch,
       files: debs.map(({ name }) => packageFile(name)).sort(),
     };
-    return { artefact, close, source: downloads(apt, { debs, recipe: `apt ${content}`, from: sources[0] ?? '' }) };
+    return { artifact, close, source: downloads(apt, { debs, recipe: `apt ${content}`, from: sources[0] ?? '' }) };
   } catch (error) {
     await close();
     throw error;
@@ -80,16 +80,16 @@ export async function openPackages(request: PackagesRequest): Promise<Packages> 
 type Apt = (args: readonly string[], cwd?: string) => Promise<string>;
 
 function downloads(apt: Apt, { debs, recipe, from }: { debs: readonly Deb[]; recipe: string; from: string }): Source {
-  // Not as apt writes them: `passwd=...` would be taken for a secret, and hidden.
+  // Avoid apt's NAME=VERSION notation: `passwd=...` would be redacted as a secret.
   const list = debs.map(({ name, version }) => `${name} ${version}`).toSorted();
   const source = `apt:${from.replace(/^deb\s+/, '').replace(/\/\/[^/@\s]*@/, '//')} (${list.join(', ')})`;
   return {
     identify: async () => ({ source, recipe }),
     async fetch(wanted, options) {
       const clock = progressClock(options, () => source);
-      for (const { artefact } of wanted) {
-        clock.started(artefact);
-        const place = join(options.directory, artefact.name);
+      for (const { artifact } of wanted) {
+        clock.started(artifact);
+        const place = join(options.directory, artifact.name);
         await mkdir(place);
         await apt(['download', ...debs.map(({ name, version }) => `${name}=${version}`)], place);
         const files: Record<string, string> = {};
@@ -98,8 +98,8 @@ function downloads(apt: Apt, { debs, recipe, from }: { debs: readonly Deb[]; rec
           files[name] = join(place, name);
           await rename(join(place, file), files[name]);
         }
-        await options.deliver({ artefact, source, files });
-        clock.finished(artefact);
+        await options.deliver({ artifact, source, files });
+        clock.finished(artifact);
       }
     },
   };
@@ -115,7 +115,7 @@ function aptIn(root: string, { system, arch, signal }: PackagesRequest): Apt {
     `Dir::Cache=${root}/cache`,
     `APT::Architecture=${arch}`,
     `APT::Architectures=${arch}`,
-    // apt would rather download as a user who cannot write here.
+    // By default, apt downloads as a user that cannot write here.
     'APT::Sandbox::User=',
     'Acquire::Languages=none',
     'Acquire::IndexTargets::deb::DEP-11::DefaultEnabled=false',
@@ -158,7 +158,7 @@ export function debsIn(text: string): Deb[] {
 
 const KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg';
 
-/** The archive's own keyring where it is installed; else what this machine's apt trusts. */
+/** Uses Debian's archive keyring if it is installed, otherwise the keys that this machine's apt trusts. */
 function withKeyring(source: string): string {
   return existsSync(KEYRING) ? source.replace(/^deb /, `deb [signed-by=${KEYRING}] `) : source;
 }

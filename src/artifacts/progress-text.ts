@@ -1,7 +1,7 @@
 import type { ArtifactProgress } from './source.ts';
 
 /** `kubelet 1.36.3: 12.4 of 68.0 MB`. */
-export function progressText({ artefact: { name, version }, state, bytes, detail, seconds }: ArtifactProgress): string {
+export function progressText({ artifact: { name, version }, state, bytes, detail, seconds }: ArtifactProgress): string {
   const what = `${name} ${version}`;
   switch (state) {
     case 'waiting':
@@ -18,7 +18,7 @@ export function progressText({ artefact: { name, version }, state, bytes, detail
   }
 }
 
-/** Megabytes as sites and shops count them, 10^6. */
+/** Decimal megabytes (10^6 bytes). */
 export function inMegabytes(bytes: number): string {
   return (bytes / 1e6).toFixed(1);
 }

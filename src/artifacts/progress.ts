@@ -1,28 +1,28 @@
 import type { ArtifactProgress, WaitOptions } from './source.ts';
-import type { Artefact } from './types.ts';
+import type { Artifact } from './types.ts';
 
 export interface Clock {
-  /** The first call counts. */
-  started(artefact: Artefact): void;
-  working(artefact: Artefact, sign: Pick<ArtifactProgress, 'detail' | 'bytes'>): void;
-  finished(artefact: Artefact, detail?: string): void;
+  /** Only the first call for an artifact has an effect. */
+  started(artifact: Artifact): void;
+  working(artifact: Artifact, sign: Pick<ArtifactProgress, 'detail' | 'bytes'>): void;
+  finished(artifact: Artifact, detail?: string): void;
 }
 
-/** Emits the progress of a source with the seconds since each artefact was started. */
-export function progressClock({ onProgress }: WaitOptions, from: (artefact: Artefact) => string): Clock {
-  const since = new Map<Artefact, number>();
+/** Emits the progress of a source with the seconds since each artifact was started. */
+export function progressClock({ onProgress }: WaitOptions, from: (artifact: Artifact) => string): Clock {
+  const since = new Map<Artifact, number>();
   return {
-    started(artefact) {
-      if (since.has(artefact)) return;
-      since.set(artefact, performance.now());
-      onProgress?.({ artefact, state: 'started', from: from(artefact) });
+    started(artifact) {
+      if (since.has(artifact)) return;
+      since.set(artifact, performance.now());
+      onProgress?.({ artifact, state: 'started', from: from(artifact) });
     },
-    working(artefact, sign) {
-      onProgress?.({ artefact, state: 'working', from: from(artefact), ...sign });
+    working(artifact, sign) {
+      onProgress?.({ artifact, state: 'working', from: from(artifact), ...sign });
     },
-    finished(artefact, detail) {
-      const seconds = (performance.now() - (since.get(artefact) ?? performance.now())) / 1000;
-      onProgress?.({ artefact, state: 'finished', from: from(artefact), seconds, detail });
+    finished(artifact, detail) {
+      const seconds = (performance.now() - (since.get(artifact) ?? performance.now())) / 1000;
+      onProgress?.({ artifact, state: 'finished', from: from(artifact), seconds, detail });
     },
   };
 }

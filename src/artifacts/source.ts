@@ -1,13 +1,13 @@
-import type { Artefact, LockedArtefact } from './types.ts';
+import type { Artifact, LockedArtifact } from './types.ts';
 
-/** What a person waiting for bytes wants to know. `finished` comes exactly once for everything that was `started`. */
+/** A progress event for an artifact. `finished` is emitted exactly once for each `started`. */
 export interface ArtifactProgress {
-  artefact: Artefact;
-  /** `waiting`: another process of this machine is fetching; `working`: a sign of life in between, see `detail`. */
+  artifact: Artifact;
+  /** `waiting`: another process on this machine is fetching. `working`: intermediate progress, see `detail`. */
   state: 'waiting' | 'started' | 'working' | 'finished';
   /** A URL or `go:MODULE@VERSION (GOVERSION)`. */
   from?: string | undefined;
-  /** Since `started`; on `finished`. */
+  /** On `finished`: the time since `started`. */
   seconds?: number | undefined;
   /** On `working`: received and expected bytes of a download. */
   bytes?: { done: number; total?: number | undefined } | undefined;
@@ -19,17 +19,17 @@ export interface WaitOptions {
   signal?: AbortSignal | undefined;
 }
 
-/** An artefact to fetch; `locked` is what the lock expects of it. */
+/** An artifact to fetch; `locked` is what the lock expects of it. */
 export interface Wanted {
-  artefact: Artefact;
-  locked?: LockedArtefact | undefined;
-  /** In the place of `locked` while the lock is written anew: what it had, and does not insist on. */
-  former?: LockedArtefact | undefined;
+  artifact: Artifact;
+  locked?: LockedArtifact | undefined;
+  /** The previous lock entry, which is not enforced. Set instead of `locked` while the lock file is being regenerated. */
+  former?: LockedArtifact | undefined;
 }
 
-/** Files that a source has made, under names of the artefact; they are moved away by the receiver. */
+/** The paths of the files that a source has produced, by artifact file name. The receiver moves them. */
 export interface Fetched {
-  artefact: Artefact;
+  artifact: Artifact;
   source: string;
   files: Readonly<Record<string, string>>;
 }
@@ -39,20 +39,20 @@ export interface FetchOptions extends WaitOptions {
   directory: string;
   /** A directory that survives an interruption, for partial downloads. */
   partial: string;
-  /** Called for each artefact as soon as it is complete, so that an interruption keeps what was done. */
+  /** Called for each artifact as soon as it is complete, so that an interruption keeps what was done. */
   deliver: (fetched: Fetched) => Promise<void>;
 }
 
 export interface Identity {
-  /** As LockedArtefact.source. */
+  /** As LockedArtifact.source. */
   source: string;
   /** Digest of how the bytes are made from that source; cached files of another recipe are not used. */
   recipe: string;
-  /** Whether only the site's own word decides on the bytes, so that it may give others the next time. */
+  /** Whether the content is verified only against the site's own checksum, so that it may differ next time. */
   unpinned?: boolean | undefined;
 }
 
-/** Where bytes come from. */
+/** A source of artifact files. */
 export interface Source {
   identify(wanted: Wanted, signal?: AbortSignal): Promise<Identity>;
   fetch(wanted: readonly Wanted[], options: FetchOptions): Promise<void>;

@@ -1,10 +1,11 @@
 import { reworded, SlipwayError, isSlipwayError } from '../base/errors.ts';
-import type { ArtefactOrigin, ArtifactsConfig } from '../config/cluster.ts';
+import type { ArtifactOrigin, ArtifactsConfig } from '../config/cluster.ts';
 import { bundleSource } from './bundle.ts';
+import { platformOf } from './platform.ts';
 import type { ReleaseOptions } from './release/source.ts';
 import type { Source, Wanted } from './source.ts';
 
-/** Long enough for a slow proxy, short enough to wait for before every first fetch without a network. */
+/** Long enough for a slow proxy, and short enough to precede every first fetch on an offline machine. */
 const PROBE_MS = 5_000;
 
 export type OnWarning = (warning: { message: string; hint: string }) => void;
@@ -20,11 +21,11 @@ export function sourceFor(
   const main = originOf(source, options);
   const others = new Map<string, Source>(Object.entries(overrides).map(([name, origin]) => [name, originOf(origin, options)]));
   if (others.size === 0) return main;
-  return divided(async ({ artefact: { name } }) => others.get(name) ?? main);
+  return delegating(async ({ artifact: { name } }) => others.get(platformOf(name).program) ?? main);
 }
 
 function originOf(
-  origin: ArtefactOrigin,
+  origin: ArtifactOrigin,
   options: ReleaseOptions & Pick<AutoOptions, 'onWarning'> & { environment: NodeJS.ProcessEnv },
 ): Source {
   const { environment, onWarning } = options;
@@ -34,7 +35,7 @@ function originOf(
     return autoSource({
       release: releaseSource(options),
       go: goSource(environment),
-      obstacle: () => obstacleToReleases(environment),
+      obstacle: () => probeReleaseSite(environment),
       onWarning,
     });
   return releaseSource({ ...options, mirror: origin.mirror, user: origin.user });
@@ -45,21 +46,24 @@ const goSource = (environment: NodeJS.ProcessEnv): Source => onDemand(async () =
 const releaseSource = (options: ReleaseOptions): Source =>
   onDemand(async () => (await import('./release/source.ts')).releaseSource(options));
 
-/** Loaded when it is first asked: most runs find all that is locked in the cache. */
+/** Loads a source on first use, because most runs find all locked artifacts in the cache. */
 function onDemand(load: () => Promise<Source>): Source {
   let source: Promise<Source> | undefined;
-  return divided(() => (source ??= load()));
+  return delegating(() => (source ??= load()));
 }
 
 export interface AutoOptions {
   release: Source;
   go: Source;
   obstacle: () => Promise<SlipwayError | undefined>;
-  /** Is told why, before something is built that could have been downloaded. */
+  /** Called with the reason before an artifact is built instead of downloaded. */
   onWarning?: OnWarning | undefined;
 }
 
-/** Releases where they can be reached, else builds; but always what the lock was made from, because the other gives other bytes. */
+/**
+ * Downloads releases if they are reachable, otherwise builds. A locked artifact always uses its recorded source, as the two give different
+ * files.
+ */
 export function autoSource({ release, go, obstacle, onWarning }: AutoOptions): Source {
   let answer: Promise<SlipwayError | undefined> | undefined;
   const explained: Source = {
@@ -67,20 +71,20 @@ export function autoSource({ release, go, obstacle, onWarning }: AutoOptions): S
     async fetch(wanted, options) {
       const why = await answer;
       if (!why) return go.fetch(wanted, options).catch(orReleases);
-      // Whatever the obstacle is: a proxy that refuses the sites, or has certificates of its own, may well serve Go modules.
+      // Build whatever the obstacle is: a proxy that blocks the sites or uses a private CA may still serve Go modules.
       onWarning?.({ message: `building from Go modules, which can take 20 minutes, because ${why.message}`, hint: why.hint ?? '' });
       return orExplain(go.fetch(wanted, options), why);
     },
   };
-  return divided(async ({ locked, former }) => {
+  return delegating(async ({ locked, former }) => {
     const known = locked ?? former;
     if (known) return known.source.startsWith('go:') ? explained : release;
     return (await (answer ??= obstacle())) ? explained : release;
   });
 }
 
-/** Each artefact from the source that is its own; one source after the other. */
-function divided(choose: (wanted: Wanted) => Promise<Source>): Source {
+/** A source that delegates each artifact to the source chosen for it. The sources run one after another. */
+function delegating(choose: (wanted: Wanted) => Promise<Source>): Source {
   return {
     identify: async (wanted, signal) => (await choose(wanted)).identify(wanted, signal),
     async fetch(wanted, options) {
@@ -94,7 +98,7 @@ function divided(choose: (wanted: Wanted) => Promise<Source>): Source {
   };
 }
 
-/** Where nothing but the lock speaks for a build. */
+/** Suggests switching to releases if a build tool is missing and only the lock file calls for a build. */
 function orReleases(error: unknown): never {
   if (!isSlipwayError(error) || error.code !== 'ARTIFACT_TOOL_MISSING') throw error;
   throw reworded(error, {
@@ -103,7 +107,7 @@ function orReleases(error: unknown): never {
   });
 }
 
-/** Without a network and without Go, the missing Go is only half of the story. */
+/** If build tools are missing and the release sites are unreachable, reports both. */
 async function orExplain(fetching: Promise<void>, obstacle: SlipwayError): Promise<void> {
   try {
     await fetching;
@@ -119,8 +123,8 @@ async function orExplain(fetching: Promise<void>, obstacle: SlipwayError): Promi
   }
 }
 
-/** Why the site that Kubernetes is released on does not answer within five seconds; undefined: it does. */
-export async function obstacleToReleases(environment: NodeJS.ProcessEnv = process.env): Promise<SlipwayError | undefined> {
+/** Why the Kubernetes release site does not respond within five seconds. Undefined if it does. */
+export async function probeReleaseSite(environment: NodeJS.ProcessEnv = process.env): Promise<SlipwayError | undefined> {
   const [{ get, unreachable }, { PROBE }] = await Promise.all([import('./release/http.ts'), import('./release/layout.ts')]);
   const url = new URL(PROBE);
   try {

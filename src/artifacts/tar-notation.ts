@@ -8,8 +8,9 @@ const TYPE = 156;
 const PAX_HEADER = 'x'.charCodeAt(0);
 
 /**
- * Rewrites the numbers in a header from tar-stream the way stored archives have them: `0000644\0` instead of `000644 \0`, and no device numbers.
- * Both notations are valid, but the digests of images in existing lock files and the byte-for-byte check of bundles depend on this one.
+ * Rewrites the numbers in a header from tar-stream the way stored archives have them: `0000644\0` instead of `000644 \0`, and no device
+ * numbers. Both notations are valid, but the digests of images in existing lock files and the byte-for-byte check of bundles depend on this
+ * one.
  */
 export function inStoredNotation(header: Uint8Array, name: string): Buffer {
   const block = Buffer.from(header);

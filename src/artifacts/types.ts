@@ -1,20 +1,23 @@
 export type Architecture = 'amd64' | 'arm64';
 
-/** One deliverable: some files of one upstream project at one version. Lives on a host in /opt/slipway/NAME/VERSION/. */
-export interface Artefact {
+/** `all`: the same files for every architecture, such as a chart. */
+export type ArtifactArchitecture = Architecture | 'all';
+
+/** Some files of one upstream project at one version. Installed on hosts in /opt/slipway/NAME/VERSION/. */
+export interface Artifact {
   /** `kube-apiserver`, `etcd`, `containerd`, `cni-plugins`, `image-coredns`, ... */
   name: string;
   version: string;
-  arch: Architecture;
+  arch: ArtifactArchitecture;
   /** Names of the files in it; binaries are 0755, image archives (`*.tar`) 0644. */
   files: readonly string[];
 }
 
-/** What cluster.lock records of an artefact. */
-export interface LockedArtefact {
+/** What cluster.lock records of an artifact. */
+export interface LockedArtifact {
   name: string;
   version: string;
-  arch: Architecture;
+  arch: ArtifactArchitecture;
   /** Where the bytes came from: a URL, or `go:MODULE@VERSION (GOVERSION)`. */
   source: string;
   /** File name to sha256 (hex) of its bytes. */
@@ -23,30 +26,28 @@ export interface LockedArtefact {
 
 export interface Lock {
   version: 1;
-  artifacts: readonly LockedArtefact[];
+  artifacts: readonly LockedArtifact[];
 }
 
-/** What travels: one tar of the artefact's files and a SHA256SUMS file, or its only file without a tar (see BareFile); compressed once and cached. */
+/** What is uploaded to hosts: a tar of the artifact's files and SHA256SUMS, or its only file (see BareFile). Compressed once and cached. */
 export interface Archive {
   path: string;
   size: number;
   /** sha256 of the archive file. */
   sha256: string;
   compression: 'zstd' | 'gzip';
-  /** Undefined: it is a tar. */
+  /** Undefined for a tar. */
   bare: BareFile | undefined;
 }
 
-/**
- * The file that an archive without a tar is. A host writes it as it is decompressed: through a pipe into tar it takes 50 % more CPU time.
- */
+/** The single file in an archive that has no tar. A host decompresses it directly, because piping through tar takes 50 % more CPU time. */
 export interface BareFile {
   name: string;
   /** Octal. */
   mode: string;
-  /** Of the file itself. */
+  /** The digest of the uncompressed file. */
   sha256: string;
 }
 
-/** The digest by which an artefact is recognised on a host: sha256 over its SHA256SUMS text (`<hex>  <name>\n`, sorted by name). */
+/** The digest that identifies an artifact on a host: the sha256 of its SHA256SUMS text (`<hex>  <name>\n`, sorted by name). */
 export type ContentDigest = string;

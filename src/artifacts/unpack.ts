@@ -25,8 +25,8 @@ export interface UnpackRequest {
 }
 
 /**
- * Extracts the requested regular files from an untrusted tar, and returns their paths by name. Nothing else is written, and no path comes from the archive.
- * Rejects with a short description of what is wrong with the archive, or with an error for which `isOurFault` is true.
+ * Extracts the requested regular files from an untrusted tar, and returns their paths by name. Nothing else is written, and no path comes
+ * from the archive. Rejects with a short description of what is wrong with the archive, or with an error for which `isLocalFailure` is true.
  */
 export async function unpack(archive: AsyncIterable<Uint8Array>, request: UnpackRequest): Promise<Record<string, string>> {
   const { output, work } = decompress(archive, request);
@@ -37,12 +37,12 @@ export async function unpack(archive: AsyncIterable<Uint8Array>, request: Unpack
   const failures = results.flatMap((result): unknown[] =>
     result.status === 'rejected' && !isHangUp(result.reason) ? [result.reason] : [],
   );
-  if (failures.length > 0) throw failures.find(isOurFault) ?? failures[0];
+  if (failures.length > 0) throw failures.find(isLocalFailure) ?? failures[0];
   return extracting;
 }
 
 /** Whether `unpack` failed because of this machine's disk or a missing program (ARTIFACT_TOOL_MISSING), rather than the archive. */
-export function isOurFault(error: unknown): boolean {
+export function isLocalFailure(error: unknown): boolean {
   return isDiskError(error) || isSlipwayError(error);
 }
 

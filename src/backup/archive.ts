@@ -9,14 +9,14 @@ import { writePrivateFile } from '../pki/private-files.ts';
 import { damaged } from './damaged.ts';
 import { decrypted, encrypted, sealedBytes, sealedFile, unlock, type FileKey, type Keys, type Lock, type Sealed } from './encryption.ts';
 
-/** Sorts before every other name: whoever reads a backup finds it first. */
+/** Sorts before every other name, so it is the first entry of a backup. */
 const MANIFEST = 'MANIFEST.json';
-/** etcd's data, as `etcdctl snapshot save` writes them. */
+/** The etcd snapshot, as `etcdctl snapshot save` writes it. */
 export const SNAPSHOT = 'snapshot.db';
-/** In a backup that a host has made by itself: what the operator keeps, in a file of the same form that the host cannot open. */
+/** In a scheduled backup: a copy of the state directory, as a nested archive of the same format that the host cannot decrypt. */
 export const STATE_COPY = 'state.age';
 const MODE = 0o600;
-/** What a manifest of a thousand files would not reach. */
+/** More than enough for a manifest of a thousand files. */
 const MANIFEST_LIMIT = 1 << 20;
 
 const sha256 = z.string().regex(/^[0-9a-f]{64}$/);
@@ -29,14 +29,14 @@ const manifestSchema = z.strictObject({
   id: z.string().regex(/^[0-9a-f]{32}$/),
   taken: z.iso.datetime(),
   kubernetes: z.string(),
-  /** Missing in a copy of the state directory alone, as `proof`. */
+  /** This and `proof` are missing in a copy of only the state directory. */
   etcd: z.string().optional(),
-  /** What an etcd that was started from the snapshot had, and the cluster's own too. */
+  /** The values read from a test etcd that was started from the snapshot, which matched those of the live cluster. */
   proof: z.strictObject({ revision: z.int(), keys: z.int(), hash: z.int() }).optional(),
   files: z.array(fileSchema),
 });
 
-/** What a backup says of itself. */
+/** The metadata of a backup. */
 export type Manifest = z.output<typeof manifestSchema>;
 export type BackupFile = z.output<typeof fileSchema>;
 
@@ -55,19 +55,19 @@ export interface Contents {
 }
 
 /**
- * A tar of the manifest and the members, encrypted with age, so that `age -d FILE | tar x` opens it. Throws BACKUP_KEY_INVALID (usage); reading it throws what
- * reading the members does.
+ * A tar of the manifest and the members, encrypted with age, so that `age -d FILE | tar x` extracts it. Throws BACKUP_KEY_INVALID (usage).
+ * Errors from reading the members surface when the result is read.
  */
 export async function sealed({ manifest, members, lock }: Contents): Promise<AsyncIterable<Uint8Array>> {
   const files = members
     .map(({ name, size, sha256: digest }) => ({ name, size, sha256: digest }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
   const text = `${JSON.stringify({ version: formats.backup.version, ...manifest, files } satisfies Manifest, null, 2)}\n`;
-  const entries = [memberOf(MANIFEST, text), ...members.map(asAnnounced)];
+  const entries = [memberOf(MANIFEST, text), ...members.map(withDigestCheck)];
   return encrypted(tar(entries.map(({ name, ...content }) => ({ name, mode: MODE, content }))).read(), lock);
 }
 
-/** Writes that to a file, which has its name only when it is whole. Throws BACKUP_UNWRITABLE, and as `sealed`. */
+/** Writes a backup to a file atomically. Throws BACKUP_UNWRITABLE, and what `sealed` throws. */
 export async function writeBackup(path: string, contents: Contents): Promise<void> {
   try {
     await writePrivateFile(path, await sealed(contents));
@@ -83,8 +83,8 @@ export async function writeBackup(path: string, contents: Contents): Promise<voi
   }
 }
 
-/** The same member, which fails where its bytes are not those that the manifest has. */
-function asAnnounced(member: Member): Member {
+/** Wraps a member so that reading it fails if its content does not match the digest in the manifest. */
+function withDigestCheck(member: Member): Member {
   return {
     ...member,
     async *read() {
@@ -103,13 +103,13 @@ function asAnnounced(member: Member): Member {
   };
 }
 
-/** A backup of which every byte was read and compared. */
+/** A backup that was read and verified in full. */
 export interface Backup {
   path: string;
   manifest: Manifest;
   /** All files but the snapshot, by name. */
   files: ReadonlyMap<string, Buffer>;
-  /** Reads the file again, and ends with the last byte of the snapshot. */
+  /** Streams the snapshot by reading the file again. */
   snapshot(): AsyncIterable<Uint8Array>;
 }
 
@@ -123,7 +123,7 @@ export async function readBackup(path: string, keys: Keys): Promise<Backup> {
   return { path, manifest, files, snapshot: () => snapshotIn(file, key) };
 }
 
-/** Reads a copy of the state directory. Throws as `readBackup`; `path`: how messages are to call it. */
+/** Reads a copy of the state directory. Throws like `readBackup`. `path` is used in messages. */
 export const readCopy = (path: string, bytes: Buffer, keys: Keys): Promise<Pick<Backup, 'manifest' | 'files'>> =>
   readAll(sealedBytes(path, bytes), keys);
 
@@ -155,7 +155,7 @@ async function* snapshotIn(source: Sealed, key: FileKey): AsyncGenerator<Uint8Ar
 interface Part {
   manifest: Manifest;
   file: BackupFile;
-  /** To be read to its end before the next part is asked for. */
+  /** Must be read to its end before the next part is requested. */
   content: AsyncIterable<Uint8Array>;
 }
 

@@ -6,12 +6,12 @@ import { Decrypter, Encrypter } from 'age-encryption';
 import { SlipwayError, messageOf } from '../base/errors.ts';
 import { damaged } from './damaged.ts';
 
-/** Who can open a backup: whoever knows the passphrase, or has the private key of one of the recipients (`age1...`). */
+/** How a backup is encrypted: with a passphrase, or to age recipients (`age1...`). */
 export type Lock = { passphrase: string } | { recipients: readonly string[] };
-/** What opens one: the passphrase, or private keys (`AGE-SECRET-KEY-1...`). */
+/** What decrypts a backup: the passphrase, or private keys (`AGE-SECRET-KEY-1...`). */
 export type Keys = { passphrase: string } | { identities: readonly string[] };
 
-/** Throws BACKUP_KEY_INVALID (usage) for what is no public key of age. */
+/** Throws BACKUP_KEY_INVALID (usage) if a recipient is not an age public key. */
 export async function encrypted(plain: AsyncIterable<Uint8Array>, lock: Lock): Promise<AsyncIterable<Uint8Array>> {
   const encrypter = new Encrypter();
   if ('passphrase' in lock) encrypter.setPassphrase(lock.passphrase);
@@ -19,11 +19,11 @@ export async function encrypted(plain: AsyncIterable<Uint8Array>, lock: Lock): P
   return (await encrypter.encrypt(ReadableStream.from(plain) as never)) as unknown as ReadableStream<Uint8Array>;
 }
 
-/** Encrypted bytes, which are read more than once. */
+/** Encrypted data that can be read more than once. */
 export interface Sealed {
-  /** How messages call it. */
+  /** The name to use in messages. */
   path: string;
-  /** With all that tells which keys open it. */
+  /** The first bytes, including the age header, which shows which keys can decrypt it. */
   head: Buffer;
   read(): Readable;
 }
@@ -35,14 +35,14 @@ export const sealedFile = async (path: string): Promise<Sealed> => ({
   read: () => createReadStream(path, { highWaterMark: 1 << 20 }),
 });
 
-/** `path`: how messages are to call them. */
+/** `path` is used in messages. */
 export const sealedBytes = (path: string, bytes: Buffer): Sealed => ({
   path,
   head: bytes.subarray(0, HEAD),
   read: () => Readable.from([bytes]),
 });
 
-/** What a file is encrypted with; a passphrase is slow on purpose, and tried only once for it. */
+/** The age file key. It is unwrapped only once, because deriving a key from a passphrase is deliberately slow. */
 export type FileKey = Uint8Array;
 
 /** Throws BACKUP_KEY_INVALID, BACKUP_KEY_WRONG (usage), BACKUP_DAMAGED (refused). */
@@ -68,7 +68,7 @@ export async function unlock({ path, head }: Sealed, keys: Keys): Promise<FileKe
   }
 }
 
-/** The bytes of a file as they were before; reading them fails where they were changed. Throws BACKUP_DAMAGED. */
+/** Streams the plaintext. Reading fails if the data was modified. Throws BACKUP_DAMAGED. */
 export async function decrypted({ path, read }: Sealed, key: FileKey): Promise<AsyncIterable<Uint8Array>> {
   const decrypter = new Decrypter();
   decrypter.addIdentity({ unwrapFileKey: () => key });
@@ -81,13 +81,13 @@ export async function decrypted({ path, read }: Sealed, key: FileKey): Promise<A
   }
 }
 
-/** Whether it is a passphrase that opens a file. Throws BACKUP_MISSING. */
+/** Whether a file is encrypted with a passphrase. Throws BACKUP_MISSING. */
 export const wantsPassphrase = async (path: string): Promise<boolean> => isForPassphrase(await readHead(path));
 
-/** The same of bytes. */
+/** Like `wantsPassphrase`, for data in memory. */
 export const isForPassphrase = (bytes: Buffer): boolean => bytes.subarray(0, HEAD).includes('\n-> scrypt ');
 
-/** More than the keys of a hundred recipients take. */
+/** More than enough for a header with a hundred recipients. */
 const HEAD = 1 << 16;
 
 async function readHead(path: string): Promise<Buffer> {

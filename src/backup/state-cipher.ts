@@ -6,21 +6,21 @@ import type { Cipher } from '../pki/cipher.ts';
 import { decrypted, encrypted, sealedBytes, unlock, type Keys, type Lock } from './encryption.ts';
 
 /**
- * An empty file in a backup or copy whose state directory was encrypted. The keys in it do not depend on that passphrase: a backup has to outlive its loss, and
- * a second operator chooses their own.
+ * An empty file in a backup or copy whose state directory was encrypted. The keys in it do not depend on that passphrase: a backup has to
+ * outlive its loss, and a second operator chooses their own.
  */
 export const WAS_ENCRYPTED = 'state-encrypted';
 
 /**
- * A state directory has many files, and a passphrase is slow on purpose: so it opens one file with a private key of age, and that key opens all others. Returns
- * that file and what it opens.
+ * Creates the key file and cipher for a state directory. The directory has many files and passphrase derivation is deliberately slow, so
+ * the passphrase protects one age private key, which decrypts all other files.
  */
 export async function newCipher(passphrase: string): Promise<{ keyFile: Buffer; cipher: Cipher }> {
   const identity = await generateX25519Identity();
   return { keyFile: await seal(Buffer.from(`${identity}\n`), { passphrase }), cipher: await cipherWith(identity) };
 }
 
-/** `path`: how messages call the file with the key. Throws STATE_PASSPHRASE_WRONG (usage), BACKUP_DAMAGED (refused). */
+/** `path` is the key file's name in messages. Throws STATE_PASSPHRASE_WRONG (usage), BACKUP_DAMAGED (refused). */
 export async function openCipher(path: string, { keyFile, passphrase }: { keyFile: Buffer; passphrase: string }): Promise<Cipher> {
   const identity = await open(path, keyFile, { passphrase }).catch((cause: unknown) => {
     if (!isSlipwayError(cause) || cause.code !== 'BACKUP_KEY_WRONG') throw cause;

@@ -1,4 +1,4 @@
 import { hash } from 'node:crypto';
 
-/** 64 hex digits; a text counts as UTF-8. */
+/** Returns 64 hex digits. Strings are hashed as UTF-8. */
 export const sha256Of = (bytes: string | Uint8Array): string => hash('sha256', bytes);

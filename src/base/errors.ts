@@ -1,12 +1,12 @@
 /** What the caller can do about an error; the command line derives its exit code from it. */
 export type Category =
-  | 'usage' // the command line, the cluster file, or a question nobody can answer
+  | 'usage' // invalid command line or cluster file, or a prompt that cannot be answered
   | 'unreachable' // no connection, or authentication refused
   | 'refused' // refused before any change: preflight, version skew, quorum
-  | 'locked' // somebody else is at work
+  | 'locked' // another run holds the lock
   | 'failed' // the run or a verification failed
   | 'aborted' // interrupted, or "no" at the confirmation
-  | 'bug'; // ours
+  | 'bug'; // a bug in Slipway
 
 /** Where it happened. Lines and columns count from 1. */
 export interface Where {
@@ -25,7 +25,7 @@ export interface ErrorDetails {
   where?: Where | undefined;
   /** What to do next, as one sentence or a command. */
   hint?: string | undefined;
-  /** The lines that show it: a unit's own log, a command's last output. */
+  /** Supporting output, such as a unit's log or a command's last lines. */
   evidence?: string | undefined;
   cause?: unknown;
 }
@@ -52,18 +52,18 @@ export class SlipwayError extends Error {
   }
 }
 
-/** `instanceof` fails across realms (jest, two copies of the package), so the mark decides. */
+/** Checks a marker symbol, because `instanceof` fails across realms (jest, two copies of the package). */
 export function isSlipwayError(error: unknown): error is SlipwayError {
   return typeof error === 'object' && error !== null && mark in error;
 }
 
-/** The same error in other words: what is not named stays. */
+/** Copies an error with a new message or hint. All other fields are kept. */
 export function reworded(error: SlipwayError, changes: { message?: string; hint?: string }): SlipwayError {
   const { message, code, category, where, hint, evidence, cause } = error;
   return new SlipwayError(changes.message ?? message, { code, category, where, hint: changes.hint ?? hint, evidence, cause });
 }
 
-/** Several errors of equal standing, e.g. every problem of a cluster file or one per host. */
+/** A group of independent errors, e.g. every problem in a cluster file, or one error per host. */
 export class SlipwayErrors extends SlipwayError {
   readonly errors: readonly SlipwayError[];
 
@@ -73,7 +73,10 @@ export class SlipwayErrors extends SlipwayError {
   }
 }
 
-/** One error for one cause; several keep their own words under one roof, with the category of the first. */
+/**
+ * Returns a single error unchanged, and wraps several in a SlipwayErrors with the code and category of the first. If any is not a
+ * SlipwayError, the first such error is returned instead.
+ */
 export function gatherErrors(errors: readonly unknown[], summary: string): unknown {
   if (errors.length === 1) return errors[0];
   const ours = errors.filter(isSlipwayError);
@@ -82,7 +85,7 @@ export function gatherErrors(errors: readonly unknown[], summary: string): unkno
   return new SlipwayErrors(summary, { code: first.code, category: first.category }, ours);
 }
 
-/** A violated assumption of our own code. */
+/** Creates the error for a violated internal assumption. */
 export function bug(message: string, cause?: unknown): SlipwayError {
   return new SlipwayError(message, {
     code: 'BUG',
@@ -92,7 +95,7 @@ export function bug(message: string, cause?: unknown): SlipwayError {
   });
 }
 
-/** What the system's refusals mean: Node's own words for them are "ENOENT: no such file or directory, open 'x'". */
+/** Readable messages for system error codes, replacing Node's "ENOENT: no such file or directory, open 'x'". */
 const refusals: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
   EADDRINUSE: 'the port is in use',
@@ -116,7 +119,7 @@ const refusals: Readonly<Record<string, string>> = {
   ETIMEDOUT: 'the operation timed out',
 };
 
-/** Something that the system refused, as Node throws it. */
+/** Whether this is a Node.js system call error with one of the codes above. */
 export function isSystemError(error: unknown): error is Error & { code: string; path?: string } {
   return (
     typeof error === 'object' && error !== null && 'syscall' in error && 'code' in error && Object.hasOwn(refusals, String(error.code))
@@ -140,7 +143,7 @@ export function messageOf(error: unknown): string {
   return String(error);
 }
 
-/** What Node.js throws for a signal that was aborted. */
+/** Whether this is the error that Node.js throws for an aborted signal. */
 export function isAbort(error: unknown): boolean {
   return typeof error === 'object' && error !== null && 'name' in error && error.name === 'AbortError';
 }

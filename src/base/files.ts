@@ -13,7 +13,7 @@ export async function unlessMissing<T>(operation: Promise<T>): Promise<T | undef
   }
 }
 
-/** What we may not look at counts as not there: for whoever would make it next, and hears the reason then. */
+/** An inaccessible path counts as missing: the caller gets the real error when it tries to create the path. */
 export const exists = (path: string): Promise<boolean> =>
   stat(path).then(
     () => true,
@@ -34,7 +34,7 @@ export const syncDirectory = syncFile;
 
 const belowHome = { XDG_CACHE_HOME: '.cache', XDG_STATE_HOME: '.local/state' };
 
-/** Ours among the user's directories (XDG Base Directory Specification 0.8: a relative path in the variable is ignored). */
+/** Slipway's cache or state directory. A relative path in the variable is ignored (XDG Base Directory Specification 0.8). */
 export function xdgDirectory(variable: keyof typeof belowHome, env: Readonly<Record<string, string | undefined>>): string {
   const named = env[variable];
   return join(named && isAbsolute(named) ? named : join(homedir(), belowHome[variable]), 'slipway');

@@ -1,4 +1,4 @@
-/** What has the same key together, in the order in which keys and things are met. */
+/** Groups items by key. Keys and items keep their original order. */
 export function groupBy<T, K>(all: Iterable<T>, key: (one: T) => K): Map<K, T[]> {
   const groups = new Map<K, T[]>();
   for (const one of all) {

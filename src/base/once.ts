@@ -1,4 +1,4 @@
-/** The same, computed once for each object: for objects that never change. */
+/** Memoizes a function by object identity. Use it only for immutable objects. */
 export function once<K extends object, T>(compute: (of: K) => T): (of: K) => T {
   const known = new WeakMap<K, { value: T }>();
   return (of) => {
@@ -8,7 +8,7 @@ export function once<K extends object, T>(compute: (of: K) => T): (of: K) => T {
   };
 }
 
-/** The same for texts. All are kept until the program ends: for those that many hosts have in common. */
+/** Memoizes a function by string. Results are kept until the process exits, so use it for strings that many hosts share. */
 export function oncePerText<T>(compute: (text: string) => T): (text: string) => T {
   const known = new Map<string, { value: T }>();
   return (text) => {
@@ -18,12 +18,12 @@ export function oncePerText<T>(compute: (text: string) => T): (text: string) => 
   };
 }
 
-/** How many values `onceForEqual` compares with: a host has up to so many files from one template. */
+/** How many recent values `onceForEqual` compares with: the most files that a host gets from one template. */
 const RECENT = 4;
 
 /**
- * The same for plain data that never changes, and that one host after the other comes with: what is equal to one of the last few is not computed again.
- * Objects of classes are never equal, nor, unlike to `isDeepStrictEqual`, those with keys in another order: a template or a digest sees that order.
+ * Memoizes a function of immutable plain data that repeats from host to host, by deep comparison with the last few arguments. Class
+ * instances are never deeply equal. Unlike in `isDeepStrictEqual`, key order matters, because templates and digests depend on it.
  */
 export function onceForEqual<K, T>(compute: (of: K) => T): (of: K) => T {
   const recent: { of: K; value: T }[] = [];

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 
-// The executable has the package's texts inside it, and what packaging/executable.mjs writes in the place of this file: one that adds an export adds it there.
+// The single executable embeds the package's text files, and packaging/executable.mjs replaces this module. Add any new export there too.
 
 let root: string | undefined;
 
@@ -18,12 +18,12 @@ function findRoot(): string {
   return directory;
 }
 
-/** What a text file of the package says; its path is relative, with slashes. */
+/** Reads a text file of the package. The path is relative and uses forward slashes. */
 export function packageText(path: string): string {
   return readFileSync(join(packageRoot(), path), 'utf8');
 }
 
-/** Below templates/, with slashes. */
+/** Template paths relative to templates/, with forward slashes. */
 export function templateNames(): string[] {
   const names = readdirSync(join(packageRoot(), 'templates'), { recursive: true, encoding: 'utf8' });
   return names.filter((name) => name.endsWith('.hbs')).map((name) => name.split(sep).join('/'));

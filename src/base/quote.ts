@@ -1,7 +1,10 @@
-/** Text for a shell in which every value is quoted: a lint rule looks at what is given for it (test/lint/shell.js). */
+/** Shell text in which every value is quoted. A lint rule checks the expressions of this type (test/lint/shell.js). */
 export type Shell = string;
 
-/** Quotes one word for a POSIX shell (XCU 2.2.2): everything but a plain word goes in single quotes. Throws on NUL, which no argument can carry. */
+/**
+ * Quotes one word for a POSIX shell (XCU 2.2.2): everything but a plain word goes in single quotes. Throws on NUL, which no argument can
+ * carry.
+ */
 export function quote(word: string): string {
   if (word.includes('\0')) throw new RangeError('a shell word cannot contain a NUL byte');
   if (/^[\w@%+=:,./-]+$/.test(word)) return word;

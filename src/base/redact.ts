@@ -1,59 +1,62 @@
 import { quote } from './quote.ts';
 
-/** What stands in place of a secret. */
+/** The placeholder that replaces a secret. */
 export const redacted = '***';
 
-/** A shorter text is not searched for: it would blot out ordinary words, and by that be easy to guess. */
+/** Shorter secrets are not redacted: that would mask ordinary words, which would make the secret easy to guess. */
 const shortestSecret = 4;
 
-/** Characters of a text that is remembered with what became of it, and how many of those there are. */
+/** Limits of the result cache: the longest cached string, in characters, and the number of entries. */
 const LONGEST_KEPT = 200;
 const MOST_KEPT = 10_000;
 
 export interface Redactor {
-  /** From now on this text is removed, also as it looks in base64, JSON, a URL or a shell word; of several lines each long one too. */
+  /** Redacts this text from now on, also in base64, JSON, URL and shell encoding. Each long line of a multi-line secret counts too. */
   add(secret: string): void;
-  /** The text without the secrets that were added, without private keys, and without what looks like a token or password. */
+  /** Removes the added secrets, private keys, and anything that looks like a token or password. */
   redact(text: string): string;
 }
 
-/** Between two lines of a key: line ends, also as JSON writes them, and what a log or a diff puts before a line. */
+/** The separator between two lines of a key: newlines, also JSON-escaped, and the line prefixes of a log or diff. */
 const gap = String.raw`(?:\\+[nr]|[^\w+/=\\-]){1,40}`;
 const keyBody = [
   String.raw`(?:${gap}(?:Proc-Type|DEK-Info): [\w,-]{1,80})*`,
   String.raw`(?:${gap}[A-Za-z0-9+/=]{16,})*`,
-  // Its last line; or, cut off anywhere, what is there of it.
+  // The key's last line, or the partial line of a truncated key.
   String.raw`(?:${gap}[A-Za-z0-9+/=]{1,15}(?=$|${gap}-))?`,
   String.raw`(?:${gap}-----END [A-Z0-9 ]*PRIVATE KEY-----)?`,
 ].join('');
 
-/** Last words of a name, as in DB_TOKEN. Of names in one word only known ones: imagePullSecret names a thing, InvalidToken an error, NOPASSWD a rule. */
-const lastWords = [
+/**
+ * Name suffixes that mark a secret, as in DB_TOKEN. Names without a separator match only if listed, because imagePullSecret is an object
+ * name, InvalidToken an error and NOPASSWD a rule.
+ */
+const nameSuffixes = [
   'client-key-data|clientKeyData|passwd|secretbox|aescbc',
   '(?:client)?secret|(?:access|refresh|auth|api|identity)?token',
   '(?:private|api|access|secretAccess)[-_]?key|secret[-_]key',
 ].join('|');
-const secretName = `(?:password|passphrase|(?<![a-z0-9])(?:${lastWords}))`;
-/** A switch, and what a hint has in the place of a value. */
+const secretName = `(?:password|passphrase|(?<![a-z0-9])(?:${nameSuffixes}))`;
+/** Values that are not secrets: booleans, and the `...` placeholder of a hint. */
 const noSecret = String.raw`(?:true|false|\.\.\.)(?![^\s,])`;
 
-/** A quotation mark in a text that was itself put between quotes, up to three times. */
+/** A quotation mark that has been escaped by up to three levels of quoting. */
 const escapedQuote = String.raw`\\{1,7}["']`;
 const anyQuote = String.raw`(?:${escapedQuote}|["'])?`;
 const secretValue = [
   String.raw`"(?:[^"\\\n]|\\.)+"|'[^'\n]+'`,
-  // Up to the same mark, which the next such value has at the latest; or, cut off, its first word.
+  // Up to the matching quote, which is at the latest that of the next such value. Of a truncated value, only the first word.
   String.raw`(?<mark>${escapedQuote})(?:[^\n]*?(?<!\\)\k<mark>|[^\s"']+)`,
   String.raw`[^\s"',;&{}[\]]+`,
 ].join('|');
 
 /**
- * Shapes that are secret whatever their value: the first group stays, the second goes. No host can take long with them, nor hide with them
- * more than its own words: they are linear, and end where the secret does.
+ * Patterns of secrets: the first group is kept and the second is redacted. They run in linear time and end where the secret ends, so a
+ * host's output can neither slow redaction down nor hide other text.
  */
 const shapes: readonly RegExp[] = [
   new RegExp(`()(-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----${keyBody})`, 'g'),
-  // Private keys of age, which are easily given where the name of their file belongs.
+  // age private keys, which are easily passed by mistake instead of a file name.
   /()(AGE-SECRET-KEY-(?:PQ-)?1[A-Z0-9]{16,})/gi,
   // JSON Web Tokens: service accounts, OIDC.
   /()((?<![\w-])[\w-]+\.eyJ[\w-]{8,}\.[\w-]*)/g,
@@ -63,20 +66,20 @@ const shapes: readonly RegExp[] = [
   new RegExp(String.raw`(\bauthorization${anyQuote}\s*[:=]\s*(?:\[\s*)?${anyQuote}basic\s+)([\w+/=-]+)`, 'gi'),
   // Fields of kubeconfigs, encryption configurations and the like, as YAML, JSON, flags or environment.
   new RegExp(String.raw`(${secretName}${anyQuote}[ \t]*[:=][ \t]*)(?!${noSecret})(${secretValue})`, 'gi'),
-  // A login at a registry, in the files of containerd and docker.
+  // Registry credentials in containerd and Docker configuration files.
   new RegExp(String.raw`((?<![\w.-])auth${anyQuote}[ \t]*[:=][ \t]*(?:${escapedQuote}|["']))([A-Za-z0-9+/]{8,}=*)`, 'g'),
   // Credentials in a URL.
   /(:\/\/[^\s:/?#@"<>]*:)([^\s/?#"<>]+)(?=@)/g,
-  // A token in the place of the user.
+  // A token used as the user name of a URL.
   /(\bhttps?:\/\/)([^\s:/?#@"<>]+)(?=@)/g,
 ];
 
-/** Base64 of PEM, as kubeconfigs and Secrets hold it; certificates are public, so the text inside decides. */
+/** Base64-encoded PEM, as in kubeconfigs and Secrets. Certificates are public, so it is decoded to check for a private key. */
 const encodedPem = /LS0tLS1CRUdJTi[A-Za-z0-9+/]+=*/g;
 
 export function createRedactor(): Redactor {
   const secrets = new Set<string>();
-  /** Events repeat names and words by the thousand. */
+  /** Caches short strings, because events repeat the same names thousands of times. */
   const short = new Map<string, string>();
   const redact = (text: string): string => {
     if (text.length > LONGEST_KEPT) return without(text);
@@ -109,7 +112,7 @@ export function createRedactor(): Redactor {
 function formsOf(secret: string): string[] {
   const trimmed = secret.trim();
   const lines = trimmed.includes('\n') ? trimmed.split('\n').map((line) => line.trim()) : [];
-  // Short lines of a key file are no secrets of their own: "-----END", "}".
+  // Short lines of a key file, such as "-----END" or "}", are not secrets on their own.
   const long = lines.filter((line) => line.length >= 16 && !line.startsWith('-----'));
   const base64 = [secret, trimmed].flatMap((text) => [
     Buffer.from(text).toString('base64'),
@@ -127,12 +130,12 @@ function formsOf(secret: string): string[] {
 type Range = readonly [start: number, end: number];
 
 /**
- * Characters. A word of megabytes may exhaust the stack of a regular expression, so a long text is searched in pieces that overlap: a secret of this length lies
- * wholly in one of them.
+ * Window size in characters. A word of several megabytes can overflow the regular expression stack, so long text is searched in overlapping
+ * windows. A secret up to this length always fits in one of them.
  */
 const WINDOW = 1 << 18;
 
-/** Where something stands that is secret by its shape. */
+/** The ranges that match a secret pattern. */
 function* shapedRanges(text: string): Generator<Range> {
   for (const shape of shapes) {
     for (const { index, 1: before = '', 2: secret = '' } of text.matchAll(shape)) {
@@ -145,7 +148,7 @@ function* shapedRanges(text: string): Generator<Range> {
   }
 }
 
-/** Where secrets stand, in order, overlapping ones joined. */
+/** The ranges of all secrets, sorted, with overlapping ranges merged. */
 function secretRanges(text: string, secrets: ReadonlySet<string>): Range[] {
   const found: Range[] = [];
   for (const secret of secrets) {
@@ -174,7 +177,10 @@ function replaceRanges(text: string, ranges: readonly Range[]): string {
   return result + text.slice(at);
 }
 
-/** The value with every text in it changed: before it is encoded, so that what comes out is still JSON. `field`: where the text, or its list, stands. */
+/**
+ * Maps every string in a value. Use it before serializing, so that the output is still valid JSON. `field` is the key of the string or of
+ * its array.
+ */
 export function mapTexts(value: unknown, change: (text: string, field: string) => string, field = ''): unknown {
   if (typeof value === 'string') return change(value, field);
   if (Array.isArray(value)) return value.map((item) => mapTexts(item, change, field));

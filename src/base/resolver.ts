@@ -1,4 +1,4 @@
 export const RESOLV_CONF = '/etc/resolv.conf';
 
-/** The name servers that the stub of systemd-resolved asks: systemd-resolved.service(8), "/etc/resolv.conf". */
-export const BEHIND_STUB = '/run/systemd/resolve/resolv.conf';
+/** Lists the upstream name servers of the systemd-resolved stub: systemd-resolved.service(8), "/etc/resolv.conf". */
+export const UPSTREAM_RESOLV_CONF = '/run/systemd/resolve/resolv.conf';

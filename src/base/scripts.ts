@@ -2,22 +2,22 @@ import { bug } from './errors.ts';
 import { packageText } from './package-root.ts';
 import { quote, type Shell } from './quote.ts';
 
-/** A list is given as words behind one another: `for one in $LIST`. */
+/** A list is passed as space-separated words: `for one in $LIST`. */
 export type Value = string | number | readonly string[];
 
 interface Script {
   text: Shell;
-  /** Names in capitals that it uses and does not set itself. */
+  /** The upper-case variables that the script reads but does not set. */
   takes: readonly string[];
 }
 
 const read = new Map<string, string>();
 const scripts = new Map<string, Script>();
 
-/** What a shell or its system sets by itself. */
+/** Variables that the shell or the system sets. */
 const given = new Set('HOME IFS LC_ALL PATH PPID'.split(' '));
 
-/** A program in templates/scripts, without its lines of comments: those are for people, and hosts get it over the network. */
+/** Reads a program from templates/scripts, without its comment lines, which need not be sent to hosts. */
 export function programOf(file: string): string {
   let text = read.get(file);
   if (text === undefined) {
@@ -28,8 +28,8 @@ export function programOf(file: string): string {
 }
 
 /**
- * The shell script templates/scripts/NAME.sh behind the values that it takes, which are set as variables. An empty one in their place could be the
- * difference between a directory and all of them: every value that it takes must be given, and no other.
+ * Returns templates/scripts/NAME.sh, preceded by assignments of its input variables. The values must match those variables exactly: an
+ * unset variable could turn the path of one directory into that of its parent.
  */
 export function scriptOf(name: string, values: Readonly<Record<string, Value>> = {}): Shell {
   const { text, takes } = scriptIn(name);

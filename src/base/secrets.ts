@@ -1,8 +1,8 @@
 import { createRedactor } from './redact.ts';
 
 /**
- * The secrets that this process knows. Who reads, makes or is told one hides it there and then, so that whatever writes text for a person or a
- * file can leave it out.
+ * The secrets known to this process. Code that reads, generates or receives a secret registers it immediately with `hide`, so that all
+ * output can be redacted.
  */
 const known = createRedactor();
 
@@ -11,14 +11,14 @@ export const redact = known.redact;
 
 const ours = /^SLIPWAY_.*(?:PASSWORD|PASSPHRASE)$/;
 
-/** Our passwords and passphrases, taken out of the environment: no program that is started inherits them. */
+/** Removes Slipway's passwords and passphrases from the environment, so that child processes do not inherit them, and returns them. */
 export function takeSecrets(environment: Record<string, string | undefined>): Readonly<Record<string, string | undefined>> {
   const taken = Object.entries(environment).filter(([name]) => ours.test(name));
   for (const [name] of taken) delete environment[name];
   return Object.fromEntries(taken);
 }
 
-/** What a CI system or a shell hands over: our own passwords, and those of proxies. */
+/** Registers the secrets in the environment for redaction: Slipway's own passwords and those of proxies. */
 export function hideEnvironment(environment: Readonly<Record<string, string | undefined>>): void {
   for (const [name, value = ''] of Object.entries(environment)) {
     if (ours.test(name)) hide(value);
@@ -26,7 +26,7 @@ export function hideEnvironment(environment: Readonly<Record<string, string | un
   }
 }
 
-/** A URL may carry a password, and be shown by whoever fails with it. */
+/** A URL may contain a password, and may appear in error messages. */
 function hidePassword(url: string): void {
   if (!URL.canParse(url)) return;
   const { password } = new URL(url);
@@ -34,6 +34,6 @@ function hidePassword(url: string): void {
   try {
     hide(decodeURIComponent(password));
   } catch {
-    // A percent sign that stands for itself.
+    // The password contains a literal percent sign.
   }
 }

@@ -5,11 +5,11 @@ import { basename, dirname, join } from 'node:path';
 import { isCode } from './errors.ts';
 import { unlessMissing } from './files.ts';
 
-/** Tries whether a file could be replaced by a new one that takes its name, and changes nothing. Throws the reason when not. */
+/** Checks that a file could be replaced by renaming a new file over it, and throws the reason if not. Changes nothing. */
 export async function tryReplacing(path: string): Promise<void> {
   const file = await realpath(path).catch(() => path);
   const entry = await unlessMissing(stat(file));
-  // Root can put a file in the place of /dev/null.
+  // Root could otherwise replace /dev/null with a regular file.
   if (entry && !entry.isFile()) throw noFile(entry);
   const probe = join(dirname(file), `.${basename(file)}.${randomBytes(8).toString('hex')}.tmp`);
   await (await open(probe, 'wx', 0o600)).close();
@@ -17,19 +17,19 @@ export async function tryReplacing(path: string): Promise<void> {
   try {
     await access(file, constants.W_OK);
   } catch (error) {
-    // A file that is only closed to its owner can be replaced all the same; an immutable one cannot.
+    // A read-only file can still be replaced; an immutable one cannot.
     if (!isCode(error, 'ENOENT', 'EACCES')) throw error;
   }
 }
 
-/** The same for a writer that follows no link, and would put its file in the link's place: /dev/stdout is one. */
-export async function tryTakingName(path: string): Promise<void> {
+/** Like `tryReplacing`, for a writer that does not follow symlinks and would replace the link itself, such as /dev/stdout. */
+export async function tryReplacingNoFollow(path: string): Promise<void> {
   const entry = await unlessMissing(lstat(path));
   if (entry?.isSymbolicLink()) throw noFile(entry);
   await tryReplacing(path);
 }
 
-/** Tries whether something that is there could be written in place, as devices and pipes can. Throws the reason when not. */
+/** Checks that an existing path, such as a device or pipe, could be written in place, and throws the reason if not. */
 export async function tryWriting(path: string): Promise<void> {
   const entry = await stat(path);
   if (entry.isDirectory()) throw noFile(entry);

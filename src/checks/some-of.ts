@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 
-/** Above so many, each tries the next one, which leaves nobody out, and these more, which are others each time. */
+/** Above EACH_OTHER hosts, each one tests the next in a ring, which covers them all, and DRAWN others that vary with the seed. */
 const EACH_OTHER = 50;
 const DRAWN = 4;
 
-/** Whom the one at this place tries: itself, and all others or some. What everybody tries with everybody grows with the square of their number. */
+/** The peers that the item at index `at` tests: itself, and all others or a sample. Testing every pair grows quadratically. */
 export function someOf<T>(all: readonly T[], { at, seed }: { at: number; seed: string }): T[] {
   if (all.length <= EACH_OTHER) return [...all];
   const drawn = createHash('sha256').update(seed).digest();

@@ -4,32 +4,35 @@ import { isatty } from 'node:tty';
 import { takeSecrets } from '../base/secrets.ts';
 import type { SecretQuestion } from '../remote/target.ts';
 
-/** The program's only ways out and in; tests pass their own. */
+/** All input and output of the CLI. Tests pass their own. */
 export interface Io {
   stdout: Writable;
   stderr: Writable;
   stdin: Readable;
-  /** Standard output, where --events - has it to itself: `stdout` leads to standard error then. */
+  /** The real stdout when `--events -` reserves it. `stdout` is then redirected to stderr. */
   events?: Writable;
-  /** Standard error, where --quiet has `stderr` lead nowhere. */
+  /** The real stderr when --quiet discards what is written to `stderr`. */
   unquiet?: Writable;
   env: Readonly<Record<string, string | undefined>>;
-  /** Variables with our passwords and passphrases. They are not in `env`, which other programs are given. */
+  /** Environment variables with Slipway's passwords and passphrases. They are not in `env`, which child processes receive. */
   secrets: Readonly<Record<string, string | undefined>>;
-  /** What a person has typed for these hosts in the wizard that came before. */
+  /** Secrets that the user typed for these hosts in the preceding wizard. */
   confided?: ((question: SecretQuestion) => string | undefined) | undefined;
-  /** A person can be asked: standard input and standard error are terminals, and this is no CI job. */
+  /** Prompts are possible: stdin and stderr are terminals, and this is not a CI job. */
   interactive: boolean;
   /** Standard error is a terminal that can redraw lines. */
   animated: boolean;
-  /** Colours may be used on standard error and standard output. */
+  /** Whether color may be used on each stream. */
   color: { stderr: boolean; stdout: boolean };
-  /** Calls back on every Ctrl-C (or SIGTERM) until the returned function is called; also when the terminal hangs up, unless it has called before. */
+  /**
+   * Calls back on every Ctrl-C or SIGTERM until the returned function is called. A terminal hangup (SIGHUP) counts only if it is the first
+   * signal.
+   */
   onInterrupt(callback: () => void): () => void;
 }
 
-/** Tells people what has come of a command, also with --quiet. `text` ends with a line break. */
-export const lastWords = ({ stderr, unquiet = stderr }: Io, text: string): void => void unquiet.write(text);
+/** Prints a command's closing message, even with --quiet. `text` must end with a line break. */
+export const printClosingMessage = ({ stderr, unquiet = stderr }: Io, text: string): void => void unquiet.write(text);
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
@@ -41,13 +44,13 @@ export function processIo(): Io {
     if (env['FORCE_COLOR'] && env['FORCE_COLOR'] !== '0') return true;
     return stream.isTTY && !dumb;
   };
-  // Whoever reads may stop reading (`| head`), and a terminal may be gone: what is under way is not cut off by that.
+  // A closed pipe (`| head`) or a lost terminal must not abort the work in progress.
   const unread = (error: NodeJS.ErrnoException): void => {
     if (error.code !== 'EPIPE' && error.code !== 'EIO') throw error;
   };
   stdout.on('error', unread);
   stderr.on('error', unread);
-  // Node.js undoes what nohup has set. What shows of nohup is that nothing is written to a terminal: then none is missed.
+  // Node.js resets the SIGHUP disposition that nohup sets. Under nohup no output goes to a terminal, so ignore SIGHUP in that case.
   const watched = stdout.isTTY || stderr.isTTY;
   if (!watched) process.on('SIGHUP', () => {});
   closeDeadTerminalsAtExit();
@@ -64,7 +67,7 @@ export function processIo(): Io {
     onInterrupt(callback) {
       let called = false;
       const heard = (signal: NodeJS.Signals): void => {
-        // One hang-up is told by the shell and by the kernel, and is nobody's wish to leave at once.
+        // Both the shell and the kernel send SIGHUP for one hangup. The repeat must not count as a second Ctrl-C, which exits at once.
         if (signal === 'SIGHUP' && (called || !watched)) return;
         called = true;
         callback();
@@ -75,13 +78,13 @@ export function processIo(): Io {
   };
 }
 
-/** A question that ends puts back the mode of its terminal; where that has hung up, readline throws the EIO at nobody. */
+/** A prompt restores the terminal mode when it ends. If the terminal has hung up, readline would throw an uncaught EIO. */
 function spareDeadTerminal(stdin: typeof process.stdin): void {
   const setRawMode = stdin.setRawMode.bind(stdin);
   stdin.setRawMode = (mode) => (isatty(stdin.fd) ? setRawMode(mode) : stdin);
 }
 
-/** At its end Node.js puts back the settings of terminals that are still open, and aborts where one has hung up. */
+/** At exit, Node.js restores the settings of open terminals, and aborts if one has hung up. */
 function closeDeadTerminalsAtExit(): void {
   const terminals = [0, 1, 2].filter(isatty);
   process.once('exit', () => terminals.filter((descriptor) => !isatty(descriptor)).forEach(closeSync));

@@ -14,7 +14,7 @@ import { columnsOf, guarded } from './writer.ts';
 
 /** Runs the command line of this process, and sets its exit code. */
 export function start(): void {
-  // Nothing is left to do and the command has not ended: that must not look like success. 13 is what Node.js says of a module that waits in vain.
+  // If the event loop empties before the command ends, do not exit with 0. Node.js uses 13 for an unsettled top-level await.
   process.once('beforeExit', () => (process.exitCode ??= 13));
   void main(process.argv.slice(2)).then((code) => (process.exitCode = code));
 }
@@ -24,7 +24,7 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
   hideEnvironment({ ...io.env, ...io.secrets });
   io = { ...io, stdout: guarded(io.stdout), stderr: guarded(io.stderr) };
   if (argv.includes('--no-color')) io = { ...io, color: { stderr: false, stdout: false } };
-  // What a shell asks at every Tab; its words are nobody's options.
+  // The shell calls this on every Tab. The words to complete must not be parsed as options.
   if (argv[0] === 'completion' && argv[1] === 'words') {
     const { completions } = await import('./completion.ts');
     io.stdout.write((await completions(argv.slice(3), { commands, io })).map((word) => `${word}\n`).join(''));
@@ -36,7 +36,7 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
     .version(ownVersion())
     .showHelpAfterError('(slipway --help lists the commands)')
     .configureHelp({
-      // Also on narrow terminals what a command does stands in a column of its own.
+      // Keep descriptions in their own column on narrow terminals too.
       minWidthToWrap: 20,
       optionDescription: (option) => new Help().optionDescription(option).replace(' (default: false)', ''),
     })
@@ -46,7 +46,7 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
     program.commandsGroup(heading);
     for (const spec of commands.filter(({ name }) => names.includes(name.split(' ')[0]!))) {
       const command = addCommand(program, spec);
-      // Of the others only the list of commands is shown: their options would take half of the time of a start.
+      // Other commands appear only in the command list. Adding their options would take half of the startup time.
       if (!argv.includes(spec.name.split(' ')[0]!)) continue;
       addOptions(command, spec);
       command.action(async (...given: unknown[]) => {
@@ -69,7 +69,7 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
     io.stdout.write(program.helpInformation());
     return exitCodes.ok;
   }
-  // `help` knows commands of one word alone, and of what there is not says nothing.
+  // commander's `help` handles only one-word commands, and prints no error for an unknown one.
   const asked = argv[0] === 'help' ? argv.slice(1).filter((word) => !word.startsWith('-')) : [];
   const isKnown = commands.some(({ name }) => `${name} `.startsWith(`${asked.join(' ')} `) || asked.join(' ').startsWith(`${name} `));
   try {
@@ -78,7 +78,7 @@ export async function main(argv: readonly string[], io: Io = processIo()): Promi
   } catch (error) {
     if (!(error instanceof CommanderError)) return failed(error, { argv, io });
     if (error.exitCode === 0) return exitCodes.ok;
-    await tellPrograms(new SlipwayError(error.message.replace(/^error: /, ''), { code: 'OPTION_INVALID', category: 'usage' }), {
+    await printErrorDocument(new SlipwayError(error.message.replace(/^error: /, ''), { code: 'OPTION_INVALID', category: 'usage' }), {
       argv,
       io,
     });
@@ -98,12 +98,12 @@ async function failed(thrown: unknown, call: Call): Promise<number> {
   const { logPath, reportPath } = (thrown ?? {}) as { logPath?: string; reportPath?: string };
   if (logPath) io.stderr.write(`  log: ${logPath}\n`);
   if (reportPath) io.stderr.write(`  report: ${reportPath}\n`);
-  await tellPrograms(error, call, logPath);
+  await printErrorDocument(error, call, logPath);
   return exitCodeFor(error);
 }
 
-/** Whoever asked for a document gets one, also when the command line itself is wrong. */
-async function tellPrograms(error: unknown, { argv, io }: Call, logPath?: string): Promise<void> {
+/** Prints an Error document if -o json or -o yaml was given, even if the command line itself is invalid. */
+async function printErrorDocument(error: unknown, { argv, io }: Call, logPath?: string): Promise<void> {
   const [options = ''] = argv.join('\n').split('\n--\n');
   const form = /^(?:-o|--output)[\n=]?(json|yaml)$/m.exec(options)?.[1];
   if (form === undefined) return;
@@ -111,16 +111,19 @@ async function tellPrograms(error: unknown, { argv, io }: Call, logPath?: string
   io.stdout.write(asDocument(form as 'json', errorDocument(error, logPath)));
 }
 
-/** A run that fails before it has events must not seem to have those of the one before. Who cannot write there is told later. */
+/**
+ * Truncates the events file, so that a run that fails early does not leave the previous run's events in it. Write errors are reported
+ * later.
+ */
 async function emptyEvents(file: string): Promise<void> {
   const entry = await lstat(file).catch(() => undefined);
   if (entry?.isFile()) await Promise.allSettled([truncate(file), chmod(file, 0o600)]);
 }
 
-/** No text stands between the lines of JSON. */
+/** Reserves stdout for the JSON events, and sends all other output to stderr. */
 const besideEvents = (io: Io): Io => ({ ...io, events: io.stdout, stdout: io.stderr, color: { ...io.color, stdout: io.color.stderr } });
 
-/** What --quiet leaves: the result, and errors. Nobody can be asked who sees no question. */
+/** --quiet prints only the result and errors. It also disables prompts, which the user could not see. */
 const withoutProgress = (io: Io): Io => ({
   ...io,
   unquiet: io.stderr,
@@ -152,6 +155,7 @@ const groups: Readonly<Record<string, string>> = {
   lab: 'run test hosts on this machine',
   secrets: 'rotate the keys that sign tokens and encrypt Secrets',
   state: 'share, recover and encrypt the state directory',
+  addons: 'list the add-ons and their health',
   users: 'list users and revoke their access',
 };
 

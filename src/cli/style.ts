@@ -3,7 +3,7 @@ import { own, widthOf } from './writer.ts';
 
 type Format = Parameters<typeof styleText>[0];
 
-/** Paints text, or leaves it alone: whether colours are wanted was decided once, for each stream. */
+/** Styles text, or returns it unchanged if color is disabled for the stream. */
 export type Paint = (format: Format, text: string) => string;
 
 export function painter(color: boolean): Paint {
@@ -14,10 +14,13 @@ export function painter(color: boolean): Paint {
   };
 }
 
-/** What stands before the title of a check, of equal width. */
+/** The fixed-width status label before the title of a check. */
 export const checkMarks = { pass: 'ok  ', warn: 'warn', fail: 'FAIL', untried: '-   ' } as const;
 
-/** Columns of equal width; the last is not padded. Where they do not fit, a list: each row is its first cell, and below it the others by their titles. */
+/**
+ * Aligns cells in columns, without padding the last. If the table is too wide, each row becomes its first cell followed by a line for each
+ * other cell with its heading.
+ */
 export function table(texts: readonly (readonly string[])[], columns = Infinity): string {
   const rows = texts.map((row) => row.map((cell) => cell.replaceAll('\n', ' ')));
   const widths = (rows[0] ?? []).map((_, column) => Math.max(...rows.map((row) => widthOf(row[column] ?? ''))));
@@ -47,18 +50,18 @@ function listOf([titles = [], ...rows]: readonly (readonly string[])[]): string 
     .join('\n');
 }
 
-/** Text for one line of so many columns, without what does not fit. Cut before it is painted: a colour has no end otherwise. */
+/** Collapses whitespace and truncates text to one line. Call it before adding color, or the reset sequence may be cut off. */
 export function cut(text: string, columns: number): string {
   const line = text.replaceAll(/\s+/g, ' ').trim();
   return line.length <= columns ? line : columns < 2 ? '' : `${line.slice(0, columns - 1).trimEnd()}…`;
 }
 
-/** As `cut`, of a line whose spaces make columns. */
+/** Like `cut`, but keeps the spaces that align columns. */
 export function clipped(text: string, width: number): string {
   return text.length <= width ? text : `${text.slice(0, width - 1)}…`;
 }
 
-/** What is not known to the second: `a few seconds`, `about 40 s`, `about 3 min`. */
+/** An approximate duration: `a few seconds`, `about 40 s`, `about 3 min`. */
 export function roughly(ms: number): string {
   if (ms < 7_500) return 'a few seconds';
   return ms < 57_500 ? `about ${Math.round(ms / 5_000) * 5} s` : `about ${Math.max(1, Math.round(ms / 60_000))} min`;

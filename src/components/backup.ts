@@ -16,16 +16,16 @@ const SERVICE_FILE = `${UNITS}/${BACKUP_SERVICE}`;
 export const BACKUP_TIMER = 'slipway-backup.timer';
 export const TIMER_FILE = `${UNITS}/${BACKUP_TIMER}`;
 const AT_BOOT = `${UNITS}/timers.target.wants/${BACKUP_TIMER}`;
-/** The state directory as it was last copied here, encrypted, as `NAME.age`; and `recipients`, for whom. */
+/** The latest encrypted copy of the state directory (`NAME.age`), and the `recipients` that it is encrypted for. */
 export const STATE_COPIES = '/var/lib/slipway/state';
-/** What came of the last backups that this host has made. */
+/** The results of this host's most recent backups. */
 export const RESULTS = '/var/lib/slipway/backup';
 
 /**
- * Prints `timer active` where there is a timer, and `service activating` while a backup is being made; `success SECONDS BYTES PATH` for each destination of
- * the last one, `failure SECONDS WHY` when a later one failed, and `due SECONDS` for the first scheduled time after the last completed run; times are in
- * seconds since 1970. Prints `state behind` where the state directory was not copied here for the recipients that the host has (its backups take two keys
- * then), and also `state missing` where it was never copied.
+ * Prints `timer active` where there is a timer, and `service activating` while a backup is being made; `success SECONDS BYTES PATH` for
+ * each destination of the last one, `failure SECONDS WHY` when a later one failed, and `due SECONDS` for the first scheduled time after the
+ * last completed run; times are in seconds since 1970. Prints `state behind` where the state directory was not copied here for the
+ * recipients that the host has (its backups take two keys then), and also `state missing` where it was never copied.
  */
 export const BACKUP_PROBE = {
   name: 'backup',
@@ -36,13 +36,13 @@ export const BACKUP_PROBE = {
 export const inspectDestinations = ({ to }: BackupSchedule): Shell =>
   scriptOf('checks/backup-destinations', { DIRECTORIES: directoriesOf(to), UPLOADS: bucketsOf(to).map(({ script }) => script), RESULTS });
 
-/** What it needs of the distribution. */
-export const backupPackages = ({ backup: wanted }: Pick<Cluster, 'backup'>): readonly PackageUse[] =>
+/** The distribution packages that scheduled backups need. */
+const backupPackages = ({ backup: wanted }: Pick<Cluster, 'backup'>): readonly PackageUse[] =>
   bucketsOf(wanted?.to ?? []).length === 0 ? [] : [{ name: 'curl', provides: ['curl'] }];
 
 interface Upload {
   s3: Bucket;
-  /** Of its place in `backup.to`. */
+  /** The index of this destination in `backup.to`. */
   index: number;
   script: string;
 }
@@ -66,7 +66,7 @@ function uploading({ s3, index, script }: Upload, rest: { cluster: string; keep:
     folderInQuery: encodeURIComponent(folder),
     place: `s3://${bucket}/${folder}`,
     origin: `${protocol}//${server}`,
-    // As clients send it: without the port that everybody knows.
+    // The Host header as clients send it: without the default port.
     host: server.replace(protocol === 'https:' ? /:443$/ : /:80$/, ''),
     path: pathStyle ? `/${bucket}` : '',
   };
@@ -81,6 +81,8 @@ export const backup: Component = {
   name: 'backup',
   summary: 'A timer that writes encrypted backups of the cluster from its etcd members.',
   runsOn: (host, cluster) => cluster.backup !== undefined && isEtcdMember(host),
+  optionalArtifacts: ['age'],
+  packages: backupPackages,
   ownedPaths: [DIRECTORY, SERVICE_FILE, TIMER_FILE, AT_BOOT],
   declare({ cluster, host, versions }) {
     if (!cluster.backup) throw bug('there is no schedule for backups');
@@ -88,7 +90,7 @@ export const backup: Component = {
     const buckets = bucketsOf(to);
     return {
       packages: backupPackages(cluster),
-      artefacts: ['age'],
+      artifacts: ['age'],
       directories: [{ path: DIRECTORY, mode: '0700' }],
       files: [
         { path: SNAPSHOT, from: SNAPSHOT_SCRIPT },

@@ -1,8 +1,8 @@
+import { unusedAddonCertificates } from '../addons/components.ts';
 import { sh } from '../base/quote.ts';
 import type { Cluster } from '../config/cluster.ts';
 import type { Component } from './component.ts';
 import { MEMBER_PKI } from './etcd.ts';
-import { METRICS_CERTIFICATE, metricsServer } from './metrics-server.ts';
 import { startTimer } from './systemd.ts';
 import { isControlPlane, isServer, KUBECTL, PKI, UNITS } from './topology.ts';
 
@@ -12,13 +12,13 @@ const SERVICE = 'slipway-certificates.service';
 const TIMER = 'slipway-certificates.timer';
 const AT_BOOT = `${UNITS}/timers.target.wants/${TIMER}`;
 
-/** Days before expiry at which the timer warns: well after `apply` would have renewed a certificate. */
+/** Days before expiry at which the timer warns: long after `apply` would have renewed a certificate. */
 const warningDays = ({ pki: { certificateDays = Infinity } }: Cluster): number => Math.min(60, Math.floor(certificateDays / 2));
 
-/** The condition of a node whose host has certificates that end soon. */
-export const ENDS_SOON = 'CertificatesEndSoon';
+/** The node condition that is set when the host's certificates expire soon. */
+export const EXPIRES_SOON_CONDITION = 'CertificatesEndSoon';
 
-/** Where packages of node_exporter, and its own documentation, have it read files of others. */
+/** The directories of node_exporter's textfile collector, as used by its packages and by its documentation. */
 const METRICS = ['/var/lib/prometheus/node-exporter', '/var/lib/node_exporter/textfile_collector'];
 const METRICS_FILE = 'slipway-certificates.prom';
 
@@ -28,7 +28,7 @@ export const CERTIFICATES_PROBE = {
   script: `[ ! -e ${UNITS}/${TIMER} ] || echo "timer $(systemctl is-active ${TIMER})"`,
 };
 
-export const START_LOOKING = startTimer(TIMER, SERVICE);
+export const START_CERTIFICATE_TIMER = startTimer(TIMER, SERVICE);
 
 export const LOOK = sh`systemctl start ${SERVICE}`;
 
@@ -52,9 +52,9 @@ export const certificates: Component = {
           template: 'certificates/look.sh.hbs',
           data: {
             certificates: [PKI, MEMBER_PKI].map((directory) => `${directory}/*.crt`).join(' '),
-            condition: ENDS_SOON,
+            condition: EXPIRES_SOON_CONDITION,
             days: warningDays(cluster),
-            former: metricsServer.runsOn(host, cluster) ? undefined : METRICS_CERTIFICATE,
+            former: unusedAddonCertificates(host, cluster),
             kubectl: KUBECTL,
             metrics: METRICS.join(' '),
             metricsFile: METRICS_FILE,

@@ -1,17 +1,14 @@
 import type { Facts } from '../facts/facts.ts';
+import type { FileSpec } from './component.ts';
+import type { PodNetwork } from './pod-network.ts';
 
-/** The cluster's own CNI configuration. Every boot takes it away: only flanneld knows whether the node still has the same pod subnet. */
-export const CNI_CONFIG = '/etc/cni/net.d/10-slipway.conflist';
+/** The reference CNI plugins: a link to the directory of the version in use. */
+export const CNI_PLUGINS = '/opt/slipway/cni';
+/** Where runtimes read CNI configurations. They use only the first file, by name. */
+export const CNI_DIRECTORY = '/etc/cni/net.d';
 
-// containerd uses only the first file of /etc/cni/net.d, by name.
-
-const configurationsOf = ({ leftovers }: Facts): string[] => leftovers.filter(({ of }) => of === 'cni').map(({ path }) => path);
-
-/** CNI configurations that are used instead of the cluster's own. */
-export const overridingCni = (facts: Facts): string[] => configurationsOf(facts).filter((path) => path < CNI_CONFIG);
-
-/**
- * Whether the host has a configuration, such as Podman's, that would be used while the cluster's own is missing. An empty file then holds its place:
- * containerd fails to load that, and starts no pod until flanneld has replaced it.
- */
-export const needsCniPlaceholder = (facts: Facts): boolean => configurationsOf(facts).some((path) => path > CNI_CONFIG);
+/** What a runtime's component writes for the pod network, before the runtime starts a pod. */
+export function cniPlaceholderFiles(network: PodNetwork, facts: Facts): FileSpec[] {
+  const file = network.cniPlaceholder?.(facts);
+  return file ? [{ path: file.path, from: { template: file.template, data: {} }, once: true, reloaded: true }] : [];
+}

@@ -1,20 +1,25 @@
-import type { ComponentVersions, ImageArtefactName } from '../artifacts/catalogue.ts';
+import type { ComponentVersions, ImageArtifactName } from '../artifacts/catalog.ts';
+import type { Shell } from '../base/quote.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
 import type { Facts } from '../facts/facts.ts';
 import type { Tool } from '../facts/os/index.ts';
 import type { CertificateSpec } from '../pki/types.ts';
+import type { RuntimeOnHost } from './container-runtime.ts';
+import type { PodNetwork } from './pod-network.ts';
 
-/** What a declaration is computed from; nothing else. */
+/** The only inputs of a declaration. */
 export interface Input {
   cluster: Cluster;
   host: Host;
   facts: Facts;
-  /** By name: what every host said of itself that was read. */
+  /** The facts of every host that was read, by host name. */
   everyone: Readonly<Record<string, Facts>>;
   versions: ComponentVersions;
-  /** What the components before this one listen on, on this host. */
+  /** The ports that earlier components listen on, on this host. */
   ports: readonly PortSpec[];
-  /** References of images that components name, as the container runtime knows them. */
+  network: PodNetwork;
+  runtime: RuntimeOnHost;
+  /** The image references that components use, as the container runtime knows them. */
   images: { pause: string };
 }
 
@@ -24,27 +29,34 @@ export interface Input {
  */
 export interface Component {
   name: string;
-  /** One sentence for readers. */
+  /** A one-sentence description. */
   summary: string;
   runsOn(host: Host, cluster: Cluster): boolean;
   /**
-   * How a change reaches it on hosts where it serves: on one host after the other, or in batches of nodes, a single one first; each time only when it
-   * serves again where it was changed before. Nothing of both has the turn of its host alone: what differs is replaced, and all of it is put back together.
+   * How a rolling update reaches the hosts where it is running: one host at a time, or in batches of nodes that start with a single node.
+   * It must be healthy on the updated hosts before the next ones start. In both cases all its changes on a host are applied as one update,
+   * and rolled back together.
    */
   rollout?: 'one-by-one' | 'batches';
-  /** Artefacts of the images that every node keeps for it, so that its pods start without a registry. */
-  images?: readonly ImageArtefactName[];
-  /** When no host has it any more, what it applied leaves the cluster: every object with its name in the label app.kubernetes.io/name. */
-  removable?: true;
-  /** Directories and files that hold only what we wrote: listed at every gathering, removed by reset. */
+  /** The image artifacts that every node keeps for it, so that its pods start without a registry. */
+  images?: readonly ImageArtifactName[];
+  /** Artifacts that only clusters with this component need. */
+  optionalArtifacts?: readonly string[];
+  /** The packages that it declares. Separate from `declare`, because a bundle is built without host facts. */
+  packages?(cluster: Cluster): readonly PackageUse[];
+  /** Whether it starts only once the cluster's RBAC objects grant it access. */
+  needsAccess?: true;
+  /** Directories and files that hold only what Slipway wrote. They are listed whenever a host is read, and removed by reset. */
   ownedPaths: readonly string[];
-  /** Directories that others fill as well: looked at by themselves, not into. */
+  /** Directories that other software also writes to. Only the directory itself is inspected, not its contents. */
   sharedPaths?: readonly string[];
-  /** Of its own paths, directories in which an administrator may have put files too: reset leaves these there. */
+  /** Shared directories in which it has links. Their entries are also listed whenever a host is read. */
+  inspectedPaths?: readonly string[];
+  /** Owned directories in which an administrator may have added files. Reset keeps those files. */
   openPaths?: readonly string[];
   /** Like `openPaths`, but only for what is directly in the directory: subdirectories that Slipway created are removed in full. */
   userDirectories?: readonly string[];
-  /** What its daemon makes on a host beside files: reset takes it away. */
+  /** What its daemon creates on a host at run time, for reset to remove. */
   leaves?: Leaves;
   declare(input: Input): Declaration;
 }
@@ -52,26 +64,30 @@ export interface Component {
 export interface Leaves {
   /** Names of network links. */
   links?: readonly string[];
-  /** What the names of its chains in iptables begin with, up to a dash. */
+  /** Prefixes of the names of its iptables chains, up to a dash. */
   chains?: readonly string[];
   /** Prefixes of the names of its ipsets, up to a dash. */
   ipsets?: readonly string[];
   /** Its tables in nftables, for IPv4 and IPv6. */
   tables?: readonly string[];
-  /** Directories in which all that was not there before is its own, whatever else they had: a disk of their own has `lost+found`. */
+  /** Data directories. Everything that was not there before the installation belongs to it (a dedicated disk already has `lost+found`). */
   data?: readonly string[];
-  /** Where it mounts, as patterns of the shell. */
+  /** Its mount points, as shell globs. */
   mounts?: readonly string[];
-  /** Addresses of the host's loopback. */
+  /** Files and directories that configure pod networking. */
+  networkFiles?: readonly string[];
+  /** Commands that print the networks to which it has added routes. */
+  routedNetworks?: readonly Shell[];
+  /** Addresses that it adds to the host's loopback interface. */
   addresses?: readonly string[];
-  /** Kernel parameters that it sets by itself. */
+  /** Kernel parameters that the daemon itself sets. */
   sysctls?: readonly string[];
 }
 
 export interface Declaration {
-  /** Artefact names; their binaries are linked into /opt/slipway/bin. */
-  artefacts?: readonly string[];
-  /** By the name that the operating-system modules know. */
+  /** Artifact names; their binaries are linked into /opt/slipway/bin. */
+  artifacts?: readonly string[];
+  /** Named as in the operating-system modules. */
   packages?: readonly PackageUse[];
   user?: { name: string; home: string };
   directories?: readonly DirectorySpec[];
@@ -79,17 +95,20 @@ export interface Declaration {
   certificates?: readonly CertificateSpec[];
   /** Dotted keys; values as the kernel prints them. */
   sysctls?: Readonly<Record<string, string>>;
-  /** Links besides the ones to binaries: path to target. */
+  /** Symbolic links other than those to binaries, from path to target. */
   links?: Readonly<Record<string, string>>;
-  /** The same for whoever works on the host: what is at such a place already stays. */
+  /** Convenience links for administrators. An existing file at such a path is kept. */
   conveniences?: Readonly<Record<string, string>>;
   unit?: UnitSpec;
-  /** They are to run while its unit does, which names them in `Wants=`; where it has none, always, and its phase starts them. */
+  /**
+   * Helper units that run while the main unit does, through its `Wants=`. Without a main unit they always run, and the
+   * component's phase starts them.
+   */
   companions?: readonly Companion[];
   ports?: readonly PortSpec[];
   health?: HealthSpec;
-  /** What it has in the cluster itself: applied by one of the control planes that declare it. */
-  manifests?: readonly ManifestSpec[];
+  /** It is an add-on, which runs in the cluster and not on this host. */
+  inCluster?: true;
 }
 
 export interface PackageUse {
@@ -112,38 +131,21 @@ export interface FileSpec {
   mode?: string;
   /** Default root:root. */
   owner?: string;
-  /** The daemon reads it again by itself, so that a change restarts nothing. */
+  /** The daemon reloads the file, so a change needs no restart. */
   reloaded?: boolean;
   /** Written only when missing. */
   once?: boolean;
 }
 
-export interface ManifestSpec {
-  /** The cluster remembers it by this, and its field manager is slipway-NAME: it stays what it is. */
-  name: string;
-  /** What applying it does, in words that follow "will". */
-  summary: string;
-  /** Under templates/, with its data. */
-  template: string;
-  data: Readonly<Record<string, unknown>>;
-  /** What the host's own shell fills in where the template has $(...): it is applied again when any of this is another. */
-  filledFrom?: readonly (CertificateSpec | Reference)[];
-  /**
-   * Of one that starts pods: the nodes that a new cluster is to have before, with the component's images. Pods that are to be apart would all go to the first
-   * one, and stay there.
-   */
-  firstNodes?: readonly string[];
-}
-
 /**
- * `authority:NAME`: the certificates of an authority that are accepted; `signer:NAME` and `authority-key:NAME`: the one that signs, and its key; `document:NAME`:
- * made once per cluster and kept by the operator; `file:N` and `credentials:N`: what place N of `backup.to` names on the operator's machine, where
- * its path is another one in every checkout.
+ * `authority:NAME`: the trusted certificates of a CA. `signer:NAME` and `authority-key:NAME`: the signing CA certificate and its key.
+ * `document:NAME`: generated once per cluster and kept by the operator. `file:N` and `credentials:N`: the local files that destination N of
+ * `backup.to` names; referenced by index because their paths differ between checkouts.
  */
 export type Reference = PublicReference | SecretReference;
 export type PublicReference =
   `${'authority' | 'signer'}:${CertificateSpec['authority']}` | `document:${Exclude<DocumentName, SecretDocument>}` | `file:${string}`;
-/** Its bytes are never shown; whoever writes them to a file says `secret: true` there. */
+/** Its content is never shown. A file that uses it must set `secret: true`. */
 export type SecretReference = `authority-key:${CertificateSpec['authority']}` | `document:${SecretDocument}` | `credentials:${string}`;
 export type DocumentName =
   SecretDocument | 'service-account.pub' | 'client-ca.crt' | 'etcd-client-ca.crt' | 'kubelet-ca.crt' | 'cluster-id';
@@ -157,21 +159,21 @@ export interface UnitSpec {
   template: string;
   data: Readonly<Record<string, unknown>>;
   flags?: readonly Flag[];
-  /** Paths elsewhere that the daemon creates by itself: removed by reset unless they were there before. */
+  /** Other paths that the daemon creates. Reset removes them unless they existed before. */
   creates?: readonly string[];
   /** The CIS benchmark scores the mode of its file: see spec.hardening.privateUnits. */
   scored?: true;
-  /** Certificates that the daemon does not read again by itself: a new one restarts it. */
+  /** Certificates that the daemon does not reload, so renewing one restarts it. */
   restartOnRenewal?: readonly string[];
-  /** What other components have files of, and this daemon reads when it starts. */
+  /** Files that other components declare and that this daemon reads at startup. */
   reads?: readonly Reference[];
 }
 
-/** A unit that looks after a component, which serves without it too: when it is stopped, verification warns. */
+/** A helper unit of a component. The component works without it, so verification only warns when it is stopped. */
 export interface Companion {
   /** `NAME.service` or `NAME.timer`. */
   name: string;
-  /** What is not done without it, in words that follow "so". */
+  /** The consequence of it being stopped, worded to follow "so". */
   loss: string;
 }
 
@@ -186,16 +188,16 @@ export interface Flag {
 export interface PortSpec {
   port: number;
   protocol: 'tcp' | 'udp';
-  /** Where it listens; default: wherever the host has an address. */
+  /** The listen address. Default: all addresses of the host. */
   address?: string;
   /** Who connects: `local` listens on the loopback only. */
   from: 'local' | 'nodes' | 'control-plane' | 'etcd' | 'anyone';
-  /** Pods of the cluster connect to it as well, with addresses of their own when they are on the same host. */
+  /** Pods also connect to it, from their own addresses when they run on the same host. */
   pods?: boolean;
   purpose: string;
 }
 
-/** Where the daemon says on its own host whether it is well, to anybody who asks: 200 means yes. */
+/** The daemon's local, unauthenticated health endpoint. Status 200 means healthy. */
 export interface HealthSpec {
   scheme: 'http' | 'https';
   port: number;

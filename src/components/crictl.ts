@@ -1,5 +1,5 @@
+import { sh, type Shell } from '../base/quote.ts';
 import type { Component } from './component.ts';
-import { containerdPlace } from './containerd.ts';
 import { BIN, isNode, TOOLS } from './topology.ts';
 
 const COMMAND = '/usr/local/bin/crictl';
@@ -9,15 +9,19 @@ export const crictl: Component = {
   summary: 'A CLI that lets root inspect a node’s pods and containers, even when the API is unavailable.',
   runsOn: isNode,
   ownedPaths: [COMMAND],
-  declare: ({ facts }) => ({
-    artefacts: ['crictl'],
+  declare: ({ runtime }) => ({
+    artifacts: ['crictl'],
     files: [
       {
         path: `${TOOLS}/crictl`,
-        from: { template: 'crictl/crictl.sh.hbs', data: { crictl: `${BIN}/crictl`, socket: containerdPlace(facts).socket } },
+        from: { template: 'crictl/crictl.sh.hbs', data: { crictl: `${BIN}/crictl`, socket: runtime.socket } },
         mode: '0755',
       },
     ],
     conveniences: { [COMMAND]: `${TOOLS}/crictl` },
   }),
 };
+
+/** The crictl command for this socket, whatever /etc/crictl.yaml says. */
+export const crictlAt = (socket: string): Shell =>
+  `${BIN}/crictl --config=/dev/null ` + sh`--runtime-endpoint=${`unix://${socket}`} --image-endpoint=${`unix://${socket}`}`;

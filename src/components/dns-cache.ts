@@ -1,23 +1,23 @@
-import { imageReference } from '../artifacts/catalogue.ts';
+import { imageReference } from '../artifacts/catalog.ts';
 import type { Cluster } from '../config/cluster.ts';
-import { dnsCacheWish, hasDnsCache, STATIC_PODS } from '../config/dns-cache.ts';
+import { dnsCacheSetting, hasDnsCache, STATIC_PODS } from '../config/dns-cache.ts';
 import type { Component, PortSpec } from './component.ts';
 import { dnsServiceAddress, isNode } from './topology.ts';
 
 /**
- * Every node has it for itself: no router passes packets on that go there. It is upstream's for the same purpose.
- *
+ * A link-local address, so it is never routed and every node can use it. Upstream uses the same address for this purpose.
  * @see https://kubernetes.io/docs/tasks/administer-cluster/nodelocaldns/
  */
 export const DNS_CACHE = '169.254.20.10';
 export const DNS_CACHE_FILE = `${STATIC_PODS}/dns-cache.yaml`;
 
 /**
- * Whom new pods ask for names, in this order, for as long as they live. Where nobody listens at the first address, they ask the next, but mostly after their
- * resolver's five seconds: the kernel refuses a pod six times, then once a second (icmp_ratelimit in ip-sysctl.rst).
+ * The name servers of new pods, in order; a pod keeps them for its lifetime. If nothing listens at the first address, a pod falls back to
+ * the next, but usually only after its resolver's five-second timeout: the kernel sends it six ICMP errors, then one per second
+ * (icmp_ratelimit in ip-sysctl.rst).
  */
 export const nameServers = (cluster: Cluster): string[] => [
-  ...(dnsCacheWish(cluster) === true ? [DNS_CACHE] : []),
+  ...(dnsCacheSetting(cluster) === true ? [DNS_CACHE] : []),
   dnsServiceAddress(cluster),
 ];
 

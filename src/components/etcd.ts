@@ -2,15 +2,15 @@ import { sh, type Shell } from '../base/quote.ts';
 import type { Component } from './component.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
 import { oomScore } from './resources.ts';
-import { BIN, etcdClientUrl, etcdMembers, isEtcdMember, leasesInEtcd, nodeAddress, PKI, UNITS } from './topology.ts';
+import { BIN, etcdClientUrl, etcdMembers, isEtcdMember, nodeAddress, PKI, UNITS } from './topology.ts';
 
 /** Keys and certificates of a member. */
 export const MEMBER_PKI = '/etc/etcd/pki';
 export const DATA = '/var/lib/etcd';
 const OWNER = 'etcd:etcd';
-/** Without an argument for the night; with `space` for an etcd that takes no more writes. */
+/** Runs nightly without an argument, and with `space` when etcd has run out of space and rejects writes. */
 export const DEFRAG_SCRIPT = '/etc/etcd/defrag';
-/** Lies outside of the data, which may be on a disk that is not mounted: etcd has served on this host. */
+/** Marks that etcd has run on this host. Stored outside the data directory, whose disk may not be mounted. */
 export const HAS_SERVED = '/etc/etcd/has-served';
 const AWAIT_DATA = '/etc/etcd/await-data';
 const RECONNECT = '/etc/etcd/reconnect';
@@ -20,7 +20,7 @@ const DEFRAG = { service: `${UNITS}/etcd-defrag.service`, timer: `${UNITS}/${DEF
 
 export const ETCD_USER = 'etcd';
 
-/** The unit lies where kube-bench looks for it, and the keys outside of /etc/kubernetes/pki, because etcd runs as its own user. */
+/** The unit file is where kube-bench expects it. The keys are outside /etc/kubernetes/pki, because etcd runs as its own user. */
 export const etcd: Component = {
   name: 'etcd',
   summary: 'The key-value store that holds all of the cluster’s state.',
@@ -29,11 +29,11 @@ export const etcd: Component = {
   ownedPaths: ['/etc/etcd', '/usr/lib/systemd/system/etcd.service', ...Object.values(DEFRAG)],
   sharedPaths: [DATA],
   leaves: { data: [DATA] },
-  declare({ cluster, host, facts }) {
+  declare({ cluster, network, host, facts }) {
     const address = nodeAddress(host);
     const members = etcdMembers(cluster);
     return {
-      artefacts: ['etcd'],
+      artifacts: ['etcd'],
       user: { name: ETCD_USER, home: DATA },
       directories: [
         { path: '/etc/etcd', mode: '0755' },
@@ -43,7 +43,7 @@ export const etcd: Component = {
       files: [
         { path: `${MEMBER_PKI}/ca.crt`, from: { ref: 'authority:etcd' }, mode: '0600', owner: OWNER },
         { path: `${MEMBER_PKI}/client-ca.crt`, from: { ref: 'document:etcd-client-ca.crt' }, mode: '0600', owner: OWNER },
-        // Read at the first start only: a member that has data takes its members from there, so later members never change this file.
+        // Read only at the first start. A member with data takes the member list from that data, so adding members never changes this file.
         {
           path: '/etc/etcd/bootstrap.env',
           from: {
@@ -147,7 +147,7 @@ export const etcd: Component = {
           { name: 'auto-compaction-retention', value: '8h' },
           { name: 'quota-backend-bytes', value: String(8 * 1024 ** 3) },
           { name: 'snapshot-count', value: '10000' },
-          // As kubeadm has it: watches of the API server hear how far they are, and a member with other data than the rest does not serve.
+          // As in kubeadm: API server watches get progress notifications, and a member whose data differs from the others' does not serve.
           { name: 'watch-progress-notify-interval', value: '5s' },
           { name: 'feature-gates', value: 'InitialCorruptCheck=true' },
           { name: 'listen-metrics-urls', value: 'http://127.0.0.1:2381' },
@@ -157,7 +157,7 @@ export const etcd: Component = {
         {
           port: 2379,
           protocol: 'tcp',
-          from: leasesInEtcd(cluster) ? 'nodes' : 'control-plane',
+          from: network.leasesInEtcd(cluster) ? 'nodes' : 'control-plane',
           purpose: 'etcd clients',
         },
         { port: 2380, protocol: 'tcp', from: 'etcd', purpose: 'etcd peers' },
@@ -168,7 +168,7 @@ export const etcd: Component = {
   },
 };
 
-/** What a member is told when it starts for the first time. */
+/** The settings for a member's first start. */
 export function bootstrapEnvironment(
   cluster: Cluster,
   { members, state }: { members: readonly { name: string; url: string }[]; state: 'new' | 'existing' },
@@ -176,29 +176,32 @@ export function bootstrapEnvironment(
   return { token: cluster.name, members, state };
 }
 
-/** The members that an API server talks to: its own, or all when it has none. */
+/** The etcd endpoints of an API server: the local member, or all members if the host has none. */
 export function etcdServers(cluster: Cluster, host: Host): string {
   return isEtcdMember(host) ? LOCAL_URL : etcdMembers(cluster).map(etcdClientUrl).join(',');
 }
 
-/** etcdctl on a member's host, with its own certificate, which is a client's too. */
+/** etcdctl on a member's host, using the member's server certificate, which is also valid for client authentication. */
 export const etcdctlOfMember = (endpoints: string): string =>
   `${BIN}/etcdctl --endpoints=${endpoints} --cacert=${MEMBER_PKI}/ca.crt --cert=${MEMBER_PKI}/server.crt --key=${MEMBER_PKI}/server.key`;
 
-/** The same, talking to nobody else. */
+/** etcdctl for the local member only. */
 export const LOCAL_ETCDCTL = etcdctlOfMember(LOCAL_URL);
 
-/** The same for scripts that units run, talking to `$url`. systemd may have a proxy for everybody, which would get what is meant for another member. */
+/**
+ * etcdctl for scripts that units run, connecting to `$url`. Clears the proxy variables, which systemd may set for all units, so that
+ * requests to other members do not go to a proxy.
+ */
 export const ETCDCTL_AT_URL = `HTTPS_PROXY='' https_proxy='' ${etcdctlOfMember('"$url"')}`;
 
 /** etcdctl on a control-plane host, with the client certificate of its API server and these endpoints. */
 export const etcdctlAt = (endpoints: string): string =>
   `${BIN}/etcdctl --endpoints=${endpoints} --cacert=${PKI}/etcd-ca.crt --cert=${PKI}/apiserver-etcd-client.crt --key=${PKI}/apiserver-etcd-client.key`;
 
-/** The same with the members of its API server. */
+/** etcdctl on a control-plane host, with the endpoints that its API server uses. */
 export const ETCDCTL = etcdctlAt(`$(sed -n 's/.*--etcd-servers=\\([^ "]*\\).*/\\1/p' ${UNITS}/kube-apiserver.service)`);
 
-/** Shell text that takes a snapshot on a member's host, and tries it; what is to become of it follows. */
+/** Shell text that takes and verifies a snapshot on a member's host. The caller appends the commands that use the snapshot. */
 export const SNAPSHOT_SCRIPT = {
   template: 'etcd/snapshot.sh.hbs',
   data: {
@@ -211,6 +214,9 @@ export const SNAPSHOT_SCRIPT = {
   },
 };
 
-/** Shell text that succeeds when a member's data are those of this version's minor, whether it runs or not: in its file a key stands right before its value. */
+/**
+ * Shell text that succeeds if a member's data has this minor version, even when etcd is stopped. It relies on the database file storing a
+ * key directly before its value.
+ */
 export const hasDataOf = (version: string): Shell =>
   sh`grep -qasF ${`clusterVersion${version.replace(/\.\d+$/, '.0')}`} ${`${DATA}/member/snap/db`}`;

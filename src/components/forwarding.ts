@@ -1,18 +1,16 @@
-import { contains, isIPv4 } from '../config/addresses.ts';
-import type { Cluster, Host } from '../config/cluster.ts';
+import { contains } from '../config/addresses.ts';
+import type { Cluster } from '../config/cluster.ts';
 import type { Facts } from '../facts/facts.ts';
+import { CNI_PLUGINS } from './cni.ts';
 import type { Component, FileSpec, PackageUse, PortSpec } from './component.ts';
-import { CNI_PLUGINS, containerdPlace, tasksIn } from './containerd.ts';
-import { CNI_CONFIG } from './cni.ts';
-import { backendPorts, CNI_RESULTS, flannelLinks, masquerades } from './flanneld.ts';
 import { nodePortRules } from './node-ports.ts';
-import { BRIDGE, isNode, nodeAddress, servers, UNITS } from './topology.ts';
+import { isNode, nodeAddress, servers, UNITS } from './topology.ts';
 
 const CONFIG = '/etc/slipway/forwarding';
 export const FORWARDING_UNIT = 'slipway-forwarding.service';
-/** Puts in place what the host's firewall lacks. */
-export const LET_IN = `${CONFIG}/apply`;
-/** Lines NETWORK PROTOCOL PORT. */
+/** The script that adds missing rules to the host firewall. */
+export const APPLY_FIREWALL_RULES = `${CONFIG}/apply`;
+/** One `NETWORK PROTOCOL PORT` per line. */
 export const OPENED_PORTS = `${CONFIG}/ports`;
 /** One network per line: the sources that may reach the overlay port and NodePorts. */
 export const NODE_NETWORKS = `${CONFIG}/node-networks`;
@@ -21,7 +19,7 @@ const RELOAD_FIREWALLD = `${CONFIG}/reload-firewalld.py`;
 const BOOT_UNIT = 'slipway-forwarding-boot.service';
 export const BOOT_UNIT_FILE = `${UNITS}/${BOOT_UNIT}`;
 
-/** Units that set up rules of their own, and take away or overrule ours while they do. */
+/** Units that install their own firewall rules, and remove or override Slipway's when they do. */
 const dropIns = ['docker.service', 'nftables.service'];
 const dropInDirectory = (unit: string): string => `${UNITS}/${unit}.d`;
 
@@ -29,21 +27,25 @@ const firewalldDropIns = dropInDirectory('firewalld.service');
 const firewalldZone = '/etc/firewalld/zones/slipway-pods.xml';
 const firewalldPolicy = (name: 'nodes' | 'from-pods' | 'to-pods'): string => `/etc/firewalld/policies/slipway-${name}.xml`;
 
-/** Who may connect to what: the files that name other hosts. */
+/** The firewall allow-list: the files that name other hosts. */
 export const ADMITTED: readonly string[] = [OPENED_PORTS, NODE_NETWORKS, firewalldPolicy('nodes')];
 
 /** The shell command that decides whether NodePorts are restricted. */
 const RESTRICTS = { always: 'true', never: 'false', 'behind-firewall': 'has_firewall' } as const;
 
-/** What it needs of the distribution. */
+/** The distribution packages that the forwarding component needs. */
 export const forwardingPackages: readonly PackageUse[] = [{ name: 'iptables', provides: ['iptables'] }];
 
-/** Hosts that drop by default (docker, firewalls) are normal; only the cluster's own traffic is let through. Nothing is ever stopped or flushed. */
+/**
+ * Supports hosts with a default drop policy (Docker, firewalls) by allowing only the cluster's own traffic. It never stops a firewall or
+ * flushes rules.
+ */
 export const forwarding: Component = {
   name: 'forwarding',
   summary: 'Allows pod traffic and cluster ports through the host firewall, and restores the rules after a flush.',
   runsOn: () => true,
   rollout: 'batches',
+  packages: () => forwardingPackages,
   ownedPaths: [
     `${UNITS}/${FORWARDING_UNIT}`,
     BOOT_UNIT_FILE,
@@ -54,32 +56,38 @@ export const forwarding: Component = {
   ],
   openPaths: [...dropIns.map(dropInDirectory), firewalldDropIns],
   leaves: { chains: ['SLIPWAY'] },
-  declare({ cluster, host, facts, ports }) {
+  declare({ cluster, host, facts, ports, network, runtime }) {
     const node = isNode(host);
-    const { podCidr, serviceCidr, nodeCidrs, flannel, proxy } = cluster.network;
-    const open = ports.flatMap((port) => admitted(cluster, port).map((cidr) => ({ cidr, protocol: port.protocol, port: port.port })));
-    const hostPorts = { config: CNI_CONFIG, results: CNI_RESULTS, plugins: CNI_PLUGINS, tasks: tasksIn(containerdPlace(facts).state) };
+    const { podCidr, serviceCidr, nodeCidrs, proxy } = cluster.network;
+    const traffic = network.traffic(cluster);
+    const peerPorts = node ? (traffic.peerPorts ?? []).map((port) => ({ ...port, from: 'nodes' as const })) : [];
+    const open = [...ports, ...peerPorts].flatMap((port) =>
+      admitted(cluster, port).map((cidr) => ({ cidr, protocol: port.protocol, port: port.port })),
+    );
+    const hostPorts = traffic.hostPorts &&
+      runtime.bundleDirectory && { ...traffic.hostPorts, plugins: CNI_PLUGINS, tasks: runtime.bundleDirectory };
     const nodePorts = nodePortRules(cluster);
-    const guard = { nodeNetworks: NODE_NETWORKS, overlayPort: overlayPort(cluster), nodePorts, ipvs: proxy.mode === 'ipvs' };
+    const guard = { nodeNetworks: NODE_NETWORKS, overlayPort: traffic.overlayPort, nodePorts, ipvs: proxy.mode === 'ipvs' };
     const dropInDirectories = [...dropIns.map(dropInDirectory), ...(facts.firewall.firewalld ? [firewalldDropIns] : [])];
     return {
       packages: node ? forwardingPackages : [],
       directories: [{ path: CONFIG, mode: '0700' }, ...dropInDirectories.map((path) => ({ path, mode: '0755' }))],
       files: [
         {
-          path: LET_IN,
+          path: APPLY_FIREWALL_RULES,
           from: {
             template: 'forwarding/apply.sh.hbs',
             data: {
               podCidr,
               serviceCidr,
               ports: OPENED_PORTS,
-              // The other backends are tied to no link.
-              address: node && ['vxlan', 'host-gw'].includes(flannel.backend) ? nodeAddress(host) : undefined,
-              tunnel: flannelLinks[flannel.backend],
+              address: node && traffic.boundToInterface ? nodeAddress(host) : undefined,
+              bridge: traffic.bridge,
+              tunnel: traffic.tunnel,
+              acceptsLast: traffic.filtersForwarding,
               forwards: node ? 'yes' : '',
               hostPorts: node ? hostPorts : undefined,
-              links: podLinks(cluster).join(' '),
+              links: traffic.interfaces.join(' '),
               accept: node && cluster.network.forwarding === 'accept',
               metadataAccess: cluster.network.metadataAccess,
               guard: node ? guard : undefined,
@@ -94,12 +102,12 @@ export const forwarding: Component = {
         { path: RELOAD_FIREWALLD, from: { template: 'forwarding/reload-firewalld.py.hbs', data: {} } },
         {
           path: BOOT_UNIT_FILE,
-          from: { template: 'forwarding/slipway-forwarding-boot.service.hbs', data: { apply: LET_IN } },
+          from: { template: 'forwarding/slipway-forwarding-boot.service.hbs', data: { apply: APPLY_FIREWALL_RULES } },
           mode: '0644',
         },
         ...dropIns.map((unit) => ({
           path: `${dropInDirectory(unit)}/slipway.conf`,
-          from: { template: 'forwarding/drop-in.conf.hbs', data: { apply: LET_IN, flushes: unit === 'nftables.service' } },
+          from: { template: 'forwarding/drop-in.conf.hbs', data: { apply: APPLY_FIREWALL_RULES, flushes: unit === 'nftables.service' } },
           mode: '0644',
         })),
         ...(facts.firewall.firewalld ? firewalldFiles({ podCidr, open, node }) : []),
@@ -108,35 +116,16 @@ export const forwarding: Component = {
         name: FORWARDING_UNIT,
         path: `${UNITS}/${FORWARDING_UNIT}`,
         template: 'forwarding/slipway-forwarding.service.hbs',
-        data: { apply: LET_IN, bootUnit: BOOT_UNIT },
+        data: { apply: APPLY_FIREWALL_RULES, bootUnit: BOOT_UNIT },
       },
     };
   },
 };
 
-/** The port that every node restricts to the node networks, with or without a host firewall. WireGuard authenticates its peers itself. */
-export function overlayPort({ network: { flannel } }: Cluster): number | undefined {
-  return flannel.backend === 'wireguard' ? undefined : backendPorts(flannel.backend)[0]?.port;
-}
-
-/** The source address of a node's overlay packets, if it is not the private address: flanneld sends from the first address of its interface. */
-export function overlaySource(cluster: Cluster, host: Host, facts: Facts | undefined): string | undefined {
-  if (overlayPort(cluster) === undefined || !isNode(host)) return undefined;
-  const addresses = facts?.interfaces.find(({ name }) => name === host.interface)?.addresses.map(({ address }) => address) ?? [];
-  if (addresses.some((address) => address === host.privateAddress)) return undefined;
-  return addresses.find((address) => isIPv4(address) && !address.startsWith('169.254.')) ?? addresses.find(isIPv4);
-}
-
-/** Where packets with addresses of pods come and go; empty: on the nodes' own network too, where nobody can tell them from others. */
-function podLinks(cluster: Cluster): string[] {
-  const link = flannelLinks[cluster.network.flannel.backend];
-  // Without masquerading, pods call nodes by their own addresses.
-  return link === undefined || !masquerades(cluster) ? [] : [BRIDGE, link];
-}
-
 /**
- * The networks that may connect to a port. What pods reach is open to all nodes, whose addresses they have on the way. What only a few hosts need is open to
- * these alone: whoever adds or removes one of them tells the others, as with the lists of API servers.
+ * The networks that may connect to a port. A port that pods use is open to all nodes, because pod traffic is masqueraded with node
+ * addresses. A port that only control planes or etcd members need is open to those alone, so adding or removing one updates the other
+ * hosts, as it does for the API server lists.
  */
 export function admitted(cluster: Cluster, { from, pods }: Pick<PortSpec, 'from'> & { pods?: boolean | undefined }): string[] {
   const { nodeCidrs, podCidr } = cluster.network;
@@ -148,13 +137,13 @@ export function admitted(cluster: Cluster, { from, pods }: Pick<PortSpec, 'from'
     .sort();
 }
 
-/** Whether a host has a firewall that drops what comes in, and that we can tell to let the cluster in. */
+/** Whether a host has a firewall that drops inbound traffic and to which Slipway can add rules for the cluster. */
 export function hasFirewall({ firewall: { firewalld, ufw, dropChains = [] } }: Facts): boolean {
   return firewalld || ufw || dropChains.some(({ hook }) => hook === 'input');
 }
 
-/** Whether an installed host has yet to be told to let this address in: to that port, or to any. */
-export function keepsOut({ firewall }: Facts, address: string, port?: number): boolean {
+/** Whether the firewall allow-list of an installed host lacks this address: for `port`, or for all ports if none is given. */
+export function firewallBlocks({ firewall }: Facts, address: string, port?: number): boolean {
   return firewall.admitted?.some((one) => (port ?? one.port) === one.port && contains(one.cidr, address)) === false;
 }
 
@@ -178,7 +167,7 @@ function firewalldFiles({ podCidr, open, node }: { podCidr: string; open: readon
     },
     {
       path: `${firewalldDropIns}/slipway.conf`,
-      from: { template: 'forwarding/firewalld-drop-in.conf.hbs', data: { apply: LET_IN } },
+      from: { template: 'forwarding/firewalld-drop-in.conf.hbs', data: { apply: APPLY_FIREWALL_RULES } },
       mode: '0644',
     },
     ...(node

@@ -23,7 +23,7 @@ import {
 
 const CONFIG = '/etc/kubernetes/apiserver';
 
-/** By key of ours, the flags that lead to it. */
+/** The flags that point to each key managed by Slipway. */
 const KEY_FLAGS = {
   'encryption-key': { 'encryption-provider-config': `${CONFIG}/encryption-config.yaml` },
   'service-account.key': {
@@ -37,33 +37,33 @@ const flagsOf = (key: Key): Flag[] => Object.entries(KEY_FLAGS[key]).map(([name,
 
 const isOurs = ({ components }: Cluster, { name, value }: Flag): boolean => (components['kube-apiserver']?.args[name] ?? value) === value;
 
-/** The flag of the cluster file that puts a file of the user's in the place of that key; undefined: ours is in use. */
+/** The flag in the cluster file that replaces this key with a custom file. Undefined if Slipway's key is in use. */
 export const flagReplacing = (cluster: Cluster, key: Key): string | undefined => flagsOf(key).find((flag) => !isOurs(cluster, flag))?.name;
 
 const CLIENT_CA: Flag = { name: 'client-ca-file', value: `${PKI}/client-ca.crt` };
 const PROXY_CA: Flag = { name: 'requestheader-client-ca-file', value: `${PKI}/front-proxy-ca.crt` };
 
-/** The flags whose files it passes on to extension API servers, under their names; but for those that lead to a file of the user's. */
-export const toldFiles = (cluster: Cluster): Flag[] => [CLIENT_CA, PROXY_CA].filter((flag) => isOurs(cluster, flag));
+/** The flags whose CA files the API server publishes to extension API servers under the flag's name, except those set to a custom file. */
+export const publishedCaFlags = (cluster: Cluster): Flag[] => [CLIENT_CA, PROXY_CA].filter((flag) => isOurs(cluster, flag));
 
 const SIGNING_KEY = 'service-account-signing-key-file';
 
-/** What signs the tokens of ServiceAccounts. The user's flag is empty beside an external signer, which has no file. */
+/** The key that signs ServiceAccount tokens. With an external signer, which has no file, the user sets the flag to an empty value. */
 export const signingKeyFile = ({ components }: Cluster): string =>
   components['kube-apiserver']?.args[SIGNING_KEY] || KEY_FLAGS['service-account.key'][SIGNING_KEY];
 
 const tools = { kubectl: '/usr/local/bin/kubectl', etcdctl: '/usr/local/bin/etcdctl' } as const;
 
-/** Keeps clients away from an API server without etcd: see the script. The API server's unit wants this one. */
+/** Keeps clients away from an API server that has lost etcd (see the script). The API server's unit starts it through `Wants=`. */
 const FENCE = { script: `${TOOLS}/fence`, unit: 'kube-apiserver-fence.service' };
 const UNTIL_READY = `${TOOLS}/until-ready`;
 
-/** For the requests in flight, when the load balancers have noticed that it ends. */
+/** Time for in-flight requests to finish, after the load balancers have noticed the shutdown. */
 const DRAIN_SECONDS = 26;
 
 export const API_SERVER_UNIT = 'kube-apiserver.service';
 
-/** Shell text that ends it at once, if it runs: without notice to its clients, and without waiting for an etcd that is gone. */
+/** Shell text that kills a running API server at once, without a graceful shutdown and without waiting for an unavailable etcd. */
 export const KILL_API_SERVER = `systemctl kill --signal=KILL ${API_SERVER_UNIT} 2>/dev/null || :`;
 
 export const kubeApiserver: Component = {
@@ -79,8 +79,8 @@ export const kubeApiserver: Component = {
     const names = apiNames(cluster);
     const superAdmin = clientCertificate({ name: 'super-admin', user: 'slipway-super-admin', groups: [superAdmins] });
     return {
-      // etcdctl, where etcd itself is elsewhere.
-      artefacts: ['kube-apiserver', 'kubectl', ...(isEtcdMember(host) ? [] : ['etcd'])],
+      // The etcd artifact provides etcdctl on hosts that are not etcd members.
+      artifacts: ['kube-apiserver', 'kubectl', ...(isEtcdMember(host) ? [] : ['etcd'])],
       directories: [
         { path: CONFIG, mode: '0700' },
         { path: '/var/log/kubernetes', mode: '0700' },
@@ -169,7 +169,7 @@ export const kubeApiserver: Component = {
           owner: 'root:root',
         },
         clientCertificate({ name: 'apiserver-kubelet-client', user: 'kube-apiserver-kubelet-client' }),
-        // For people, and revocable; the other is for us and for the day when the bindings are broken.
+        // admin is for people and can be revoked. super-admin is for Slipway, and for recovery when the role bindings are broken.
         clientCertificate({ name: 'admin', user: 'slipway-admin', groups: [clusterAdmins] }),
         superAdmin,
         { ...clientCertificate({ name: 'front-proxy-client', user: 'front-proxy-client' }), authority: 'front-proxy' },
@@ -187,7 +187,7 @@ export const kubeApiserver: Component = {
           oomScore: oomScore(facts, 'server'),
           stopSeconds: noticeSeconds(cluster) + DRAIN_SECONDS,
         },
-        // It reads it again by itself, some time: another key may be used when all others are known to have it.
+        // The automatic reload has no deadline, and a new key may only be used once all API servers are known to have it.
         reads: ['document:encryption-config.yaml'],
         flags: flags(),
       },
@@ -212,7 +212,8 @@ export const kubeApiserver: Component = {
         { name: 'tls-min-version', value: 'VersionTLS12' },
         { name: 'tls-cipher-suites', value: tlsCipherSuites.join(',') },
         CLIENT_CA,
-        // Which pods may be privileged is for PodSecurity to say, by namespace; without this none may, and no CSI driver or network plugin runs.
+        // PodSecurity decides per namespace which pods may be privileged. Without this flag none may be, so no CSI
+        // driver or network plugin runs.
         { name: 'allow-privileged', value: 'true' },
         { name: 'anonymous-auth', value: 'false' },
         { name: 'authorization-mode', value: 'Node,RBAC' },
@@ -221,7 +222,7 @@ export const kubeApiserver: Component = {
         { name: 'kubelet-certificate-authority', value: `${PKI}/kubelet-ca.crt` },
         { name: 'kubelet-client-certificate', value: `${PKI}/apiserver-kubelet-client.crt` },
         { name: 'kubelet-client-key', value: `${PKI}/apiserver-kubelet-client.key` },
-        // Names of nodes need not resolve from here.
+        // Node names need not resolve from the control plane.
         { name: 'kubelet-preferred-address-types', value: 'InternalIP,Hostname,InternalDNS,ExternalDNS,ExternalIP' },
         PROXY_CA,
         { name: 'requestheader-allowed-names', value: 'front-proxy-client' },
@@ -241,8 +242,8 @@ export const kubeApiserver: Component = {
         { name: 'audit-log-maxsize', value: '100' },
         { name: 'profiling', value: 'false' },
         { name: 'request-timeout', value: '300s' },
-        // Connections live for long, and would all stay with the servers that did not restart last. One in a thousand requests opens a new one; where there
-        // is one server only that costs a handshake, and nothing changes there when others join.
+        // Connections are long-lived and would stay on the servers that restarted first. This makes one request in a thousand reconnect.
+        // With a single server that only costs a handshake, and its flags need not change when others join.
         { name: 'goaway-chance', value: '0.001' },
         { name: 'shutdown-delay-duration', value: `${noticeSeconds(cluster)}s` },
         { name: 'shutdown-send-retry-after', value: 'true' },
@@ -251,7 +252,7 @@ export const kubeApiserver: Component = {
   },
 };
 
-/** Flags of etcdctl, and the variables that mean the same; it refuses both together. */
+/** etcdctl flags and their equivalent environment variables. etcdctl refuses to have both set. */
 function etcdctlSettings(cluster: Cluster, host: Host) {
   const client = `${PKI}/apiserver-etcd-client`;
   return [

@@ -3,7 +3,7 @@ import type { Component, Flag } from './component.ts';
 import { signingKeyFile } from './kube-apiserver.ts';
 import { kubeconfig, servingClient } from './kubernetes-client.ts';
 import { giveLeaseBack } from './leader-lease.ts';
-import { BIN, isControlPlane, leasesInEtcd, localApiServer, PKI, UNITS } from './topology.ts';
+import { BIN, isControlPlane, localApiServer, PKI, UNITS } from './topology.ts';
 
 const identity = { name: 'controller-manager', user: 'system:kube-controller-manager', server: localApiServer };
 const serving = servingClient(identity);
@@ -22,11 +22,11 @@ export const kubeControllerManager: Component = {
   runsOn: isControlPlane,
   rollout: 'one-by-one',
   ownedPaths: [`${UNITS}/kube-controller-manager.service`],
-  declare: ({ cluster }) => ({
-    artefacts: ['kube-controller-manager'],
+  declare: ({ cluster, network }) => ({
+    artifacts: ['kube-controller-manager'],
     files: [
       kubeconfig(identity),
-      // The one CA whose key leaves the operator, and only for where root has all rights anyway (docs/security.md).
+      // The only CA whose key leaves the operator's machine, and only to hosts where root has full access anyway (docs/security.md).
       { path: `${PKI}/kubelet-client-ca.crt`, from: { ref: 'signer:kubelet-client' }, mode: '0644' },
       { path: `${PKI}/kubelet-client-ca.key`, from: { ref: 'authority-key:kubelet-client', secret: true } },
     ],
@@ -44,7 +44,7 @@ export const kubeControllerManager: Component = {
         { name: 'authorization-kubeconfig', value: CONFIG },
         { name: 'bind-address', value: '127.0.0.1' },
         ...serving.flags,
-        { name: 'allocate-node-cidrs', value: String(!leasesInEtcd(cluster)) },
+        { name: 'allocate-node-cidrs', value: String(!network.leasesInEtcd(cluster)) },
         { name: 'cluster-cidr', value: cluster.network.podCidr },
         { name: 'node-cidr-mask-size', value: String(cluster.network.nodeCidrMaskSize) },
         { name: 'service-cluster-ip-range', value: cluster.network.serviceCidr },
@@ -58,7 +58,7 @@ export const kubeControllerManager: Component = {
         { name: 'use-service-account-credentials', value: 'true' },
         { name: 'terminated-pod-gc-threshold', value: '1000' },
         { name: 'profiling', value: 'false' },
-        // The default of 20 requests a second makes the first minute of a cluster slow: every ServiceAccount and lease waits its turn.
+        // The default of 20 requests per second slows a cluster's first minute: every ServiceAccount and lease is throttled.
         { name: 'kube-api-qps', value: '200' },
         { name: 'kube-api-burst', value: '400' },
       ],

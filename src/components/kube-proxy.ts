@@ -8,20 +8,22 @@ import { BIN, isNode, nodeAddress, nodeApiServer, UNITS } from './topology.ts';
 export const PROXY_KUBECONFIG = '/etc/kubernetes/proxy.conf';
 export const PROXY_UNIT_FILE = `${UNITS}/kube-proxy.service`;
 export const PROXY_METRICS_PORT = 10249;
-/** Has the addresses of all Services in the mode ipvs. */
+/** The interface that holds all Service addresses in ipvs mode. */
 export const IPVS_LINK = 'kube-ipvs0';
 
-/** For a kernel that does not let the host change its limits. */
+/** For hosts that may not change the kernel's conntrack limits. */
 const CONNTRACK_AS_IT_IS: readonly Flag[] = [
   { name: 'conntrack-max-per-core', value: '0' },
   { name: 'conntrack-tcp-timeout-established', value: '0s' },
   { name: 'conntrack-tcp-timeout-close-wait', value: '0s' },
 ];
 
-/** By mode, what another one leaves in its way (kubernetes, platformCleanup in cmd/kube-proxy/app/server_linux.go). */
-const LEFT = {
+/**
+ * For each mode, the leftovers of another mode that interfere with it (kubernetes, platformCleanup in cmd/kube-proxy/app/server_linux.go).
+ */
+const LEFTOVERS = {
   iptables: { by: 'ipvs', harm: 'leading Services to the pods that they had then', isGone: sh`[ ! -e /sys/class/net/${IPVS_LINK} ]` },
-  // The jump, not the chain: where both modes have rules, --cleanup cannot delete the chains, and would run at every start.
+  // Tests the jump, not the chain: when both modes have rules, --cleanup cannot delete the chains and would run at every start.
   ipvs: {
     by: 'iptables',
     harm: 'refusing Services that had no pods then',
@@ -30,8 +32,8 @@ const LEFT = {
   nftables: undefined,
 };
 
-/** What it runs itself; iptables come with forwarding. */
-export function kubeProxyPackages({ network }: Cluster): readonly PackageUse[] {
+/** The tools that kube-proxy runs. iptables is installed by the forwarding component. */
+function kubeProxyPackages({ network }: Cluster): readonly PackageUse[] {
   const { mode } = network.proxy;
   if (mode === 'nftables') return [{ name: 'nftables', provides: ['nft'] }];
   return mode === 'ipvs' ? [{ name: 'ipset', provides: ['ipset'] }] : [];
@@ -44,6 +46,7 @@ export const kubeProxy: Component = {
   summary: 'Routes Service traffic on every node.',
   runsOn: isNode,
   rollout: 'batches',
+  packages: kubeProxyPackages,
   ownedPaths: [PROXY_UNIT_FILE],
   leaves: {
     links: [IPVS_LINK],
@@ -53,14 +56,14 @@ export const kubeProxy: Component = {
     sysctls: [
       ...['max', 'tcp_timeout_established', 'tcp_timeout_close_wait'].map((name) => `net.netfilter.nf_conntrack_${name}`),
       ...['conntrack', 'conn_reuse_mode', 'expire_nodest_conn', 'expire_quiescent_template'].map((name) => `net.ipv4.vs.${name}`),
-      // With flags of the user's: ipvs-strict-arp, iptables-localhost-nodeports.
+      // Set only with the custom flags ipvs-strict-arp and iptables-localhost-nodeports.
       ...['arp_ignore', 'arp_announce', 'route_localnet'].map((name) => `net.ipv4.conf.all.${name}`),
     ],
   },
   declare({ cluster, host, facts }) {
     const identity = { name: 'kube-proxy', user: 'system:kube-proxy', server: nodeApiServer(cluster) };
     return {
-      artefacts: ['kube-proxy'],
+      artifacts: ['kube-proxy'],
       packages: kubeProxyPackages(cluster),
       files: [kubeconfig(identity, PROXY_KUBECONFIG)],
       certificates: [clientCertificate(identity)],
@@ -68,20 +71,21 @@ export const kubeProxy: Component = {
         name: PROXY_UNIT,
         path: PROXY_UNIT_FILE,
         template: 'kube-proxy/kube-proxy.service.hbs',
-        data: { binary: `${BIN}/kube-proxy`, left: LEFT[cluster.network.proxy.mode] },
+        data: { binary: `${BIN}/kube-proxy`, left: LEFTOVERS[cluster.network.proxy.mode] },
         reads: ['authority:kubernetes'],
         // No --config: with it kube-proxy ignores nearly all flags, those of the cluster file too.
         flags: [
           { name: 'kubeconfig', value: PROXY_KUBECONFIG },
           { name: 'proxy-mode', value: cluster.network.proxy.mode },
           { name: 'hostname-override', value: host.name },
-          // It binds nothing there. Before 1.37 it would go on with an address that its node has no more, and so would the NodePorts of nftables.
+          // Nothing is bound to this address. Without it, before 1.37, kube-proxy and the nftables NodePorts keep using
+          // the node's previous address.
           { name: 'bind-address', value: nodeAddress(host) },
           { name: 'cluster-cidr', value: cluster.network.podCidr },
           { name: 'detect-local-mode', value: 'ClusterCIDR' },
           { name: 'metrics-bind-address', value: `127.0.0.1:${PROXY_METRICS_PORT}` },
           { name: 'healthz-bind-address', value: '127.0.0.1:10256' },
-          // It would need route_localnet, with which neighbours reach what listens on this host's loopback alone.
+          // This would need route_localnet, which lets neighboring hosts reach services that listen only on this host's loopback.
           { name: 'iptables-localhost-nodeports', value: 'false' },
           ...(facts.kernelFeatures.conntrackWritable ? [] : CONNTRACK_AS_IT_IS),
         ],

@@ -14,7 +14,7 @@ export const kubeScheduler: Component = {
   rollout: 'one-by-one',
   ownedPaths: [`${UNITS}/kube-scheduler.service`],
   declare: () => ({
-    artefacts: ['kube-scheduler'],
+    artifacts: ['kube-scheduler'],
     files: [kubeconfig(identity)],
     certificates: [serving.certificate],
     unit: {

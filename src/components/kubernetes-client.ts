@@ -27,8 +27,9 @@ export function clientCertificate({ name, user, groups = [] }: Omit<ClientIdenti
 }
 
 /**
- * The one certificate of a daemon that is a client of the API, and serves its health and metrics on the loopback; with the flags that have it serve with that.
- * Without them it makes two RSA keys at each start, before it leads, and a certificate that nobody can verify (client-go, GenerateSelfSignedCertKey).
+ * One certificate for a daemon that is an API client and also serves health and metrics on the loopback, with the flags that make it serve
+ * that certificate. Without them it generates two RSA keys at each start, before it can become leader, and a self-signed certificate that
+ * cannot be verified (client-go, GenerateSelfSignedCertKey).
  */
 export function servingClient(identity: ClientIdentity): { certificate: CertificateSpec; flags: Flag[] } {
   const client = clientCertificate(identity);
@@ -41,7 +42,7 @@ export function servingClient(identity: ClientIdentity): { certificate: Certific
   };
 }
 
-/** A kubeconfig that names the key's file instead of holding it: a renewed certificate is read by the running client. */
+/** A kubeconfig that refers to the certificate and key by path, so that a running client picks up a renewed certificate. */
 export function kubeconfig({ name, user, server }: ClientIdentity, path = `/etc/kubernetes/${name}.conf`): FileSpec {
   return {
     path,

@@ -1,11 +1,11 @@
 import { KUBECTL } from './topology.ts';
 
 /**
- * Shell text that gives back the lease by which a component of this host led, before it starts again: the process that held it is gone for certain, and
- * until the lease lapses, which takes 15 s, nobody would lead. Somebody else's lease stays his. What has not run since the last boot, and
- * is not started by it either, has led nobody: it does not ask, as all nodes of a new cluster wait for it.
- *
- * @see https://pkg.go.dev/k8s.io/client-go/tools/leaderelection (ReleaseOnCancel does the same for a process that ends in order)
+ * Shell text that releases this host's leader lease before the component restarts. The process that held it is certainly gone, and
+ * there would be no leader for the 15 s that the lease takes to expire. A lease held by another host is left alone. A component
+ * that has not run since boot, and is not being started by the boot, cannot hold the lease and skips the request, because all nodes
+ * of a new cluster wait for it.
+ * @see https://pkg.go.dev/k8s.io/client-go/tools/leaderelection (ReleaseOnCancel does the same on a clean shutdown)
  */
 export function giveLeaseBack(component: 'kube-controller-manager' | 'kube-scheduler'): string {
   const lease = `/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/${component}` as const;

@@ -16,15 +16,18 @@ export const sysctls: Readonly<Record<string, string>> = {
   'fs.inotify.max_user_watches': '524288',
 };
 
-/** Sorts behind what hardening guides and distributions have: the last file that sets a parameter wins at boot. */
+/** Sorts after the files of hardening guides and distributions: at boot, the last file that sets a parameter wins. */
 export const SYSCTL_FILE = '/etc/sysctl.d/zz-slipway.conf';
 
-/** By a link to nowhere it is masked: whatever makes swap at boot (fstab, units, zram-generator, partitions of that type) is started for it. */
+/**
+ * Masked by a link to /dev/null. Everything that enables swap at boot (fstab, units, zram-generator, swap partitions) is
+ * started through this target.
+ */
 const SWAP_TARGET = `${UNITS}/swap.target`;
 
 export const kernelModules: readonly string[] = ['overlay', 'br_netfilter'];
 
-/** Of every host, also of one with etcd alone. */
+/** Created on every host, including etcd-only hosts. */
 const DIRECTORIES = ['/opt/slipway', BIN, '/etc/slipway'].map((path) => ({ path, mode: '0755' }));
 
 const OF_NODES: Declaration = {
@@ -46,7 +49,7 @@ const OF_NODES: Declaration = {
   ],
 };
 
-/** What a host needs before any daemon of it starts. */
+/** What a host needs before any daemon starts. */
 export const node: Component = {
   name: 'node',
   sharedPaths: ['/opt/slipway'],

@@ -5,14 +5,11 @@ import { bug } from '../base/errors.ts';
 import { once } from '../base/once.ts';
 import type { PortSpec } from './component.ts';
 
-// What is declared for each host names these few: they are looked for once.
+// Cached, because the declarations of every host need these lists.
 export const controlPlanes = once((cluster: Cluster): readonly Host[] => cluster.hosts.filter(isControlPlane));
 export const etcdMembers = once((cluster: Cluster): readonly Host[] => cluster.hosts.filter(isEtcdMember));
-/** Those that talk to etcd: its members, and control planes. */
+/** The hosts that connect to etcd: etcd members and control planes. */
 export const servers = once((cluster: Cluster): readonly Host[] => cluster.hosts.filter(isServer));
-
-/** Whether flannel keeps its leases in etcd, and so is a client of it on every node. */
-export const leasesInEtcd = (cluster: Cluster): boolean => cluster.network.flannel.store === 'etcd';
 
 /** The names and addresses that the cluster file gives the API. */
 export const apiNames = ({ api: { endpoint, certSANs } }: Cluster): string[] => [
@@ -26,20 +23,26 @@ export const isServer = (host: Host): boolean => isControlPlane(host) || isEtcdM
 /** Every control-plane host is also a node; a host with etcd alone is not. */
 export const isNode = (host: Host): boolean => isControlPlane(host) || host.roles.includes('worker');
 
-/** All taints that the cluster file means the node to have. */
+/** All taints that the node should have according to the cluster file. */
 export function nodeTaints(host: Host): Taint[] {
-  // The API refuses a node that has one twice.
+  // The API rejects a node with a duplicate taint.
   const isWritten = host.taints.some(({ key, effect }) => key === CONTROL_PLANE_TAINT.key && effect === CONTROL_PLANE_TAINT.effect);
   return [...(isControlPlane(host) && !host.roles.includes('worker') && !isWritten ? [CONTROL_PLANE_TAINT] : []), ...host.taints];
 }
 
-/** The nodes whose taints CoreDNS and metrics-server tolerate, in the order in which a new cluster gets them: a control plane has twice the bytes to wait for. */
+/**
+ * The nodes whose taints CoreDNS and metrics-server tolerate, in the order in which they become ready in a new cluster: a control plane has
+ * twice as much to download.
+ */
 export function serviceNodes({ hosts }: Cluster): Host[] {
   const able = hosts.filter((host) => isNode(host) && nodeTaints(host).every(isTolerated));
   return [...able.filter((host) => !isControlPlane(host)), ...able.filter(isControlPlane)];
 }
 
-/** The hosts of the cluster that connect to a port of a component on others; what else `anyone` may be does not belong to the cluster. */
+/**
+ * The cluster hosts that connect to a component's port on other hosts. Clients outside the cluster, which `anyone`
+ * includes, are not listed.
+ */
 export function connecting(cluster: Cluster, from: PortSpec['from']): readonly Host[] {
   switch (from) {
     case 'local':
@@ -51,56 +54,59 @@ export function connecting(cluster: Cluster, from: PortSpec['from']): readonly H
     case 'nodes':
       return cluster.hosts.filter(isNode);
     case 'anyone':
-      // Only the API: a load balancer of the user's own stands between it and the nodes.
+      // Only the API uses `anyone`. With an external load balancer, nodes do not connect to it directly.
       return cluster.api.endpoint === 'node-local' ? cluster.hosts.filter(isNode) : [];
   }
 }
 
-/** The address that the cluster's own traffic uses. Normalised clusters have one for every host. */
+/** The address that the cluster's own traffic uses. Normalized clusters have one for every host. */
 export function nodeAddress(host: Host): string {
   if (host.privateAddress === undefined) throw bug(`${host.name} has no private address: the cluster is not normalised`);
   return host.privateAddress;
 }
 
-/** Where other hosts reach its member of etcd as clients. */
+/** The client URL of the host's etcd member. */
 export const etcdClientUrl = (host: Host): string => `https://${nodeAddress(host)}:2379`;
 
 /** The Service `kubernetes` in `default` has the first address of the range (kube-apiserver's own rule). */
 export const apiServiceAddress = (cluster: Cluster): string => nthAddress(cluster.network.serviceCidr, 1);
-/** By convention of kubeadm the tenth. */
+/** The tenth address of the range, as in kubeadm. */
 export const dnsServiceAddress = (cluster: Cluster): string => dnsAddressIn(cluster.network.serviceCidr);
 
-/** What nodes talk to: a load balancer of the user's own, or the one on each node. */
+/** The API endpoint that nodes use: an external load balancer, or the node-local one. */
+export const nodeEndpoint = ({ api: { endpoint } }: Cluster): { address: string; port: number } =>
+  endpoint === 'node-local' ? { address: '127.0.0.1', port: API_ENDPOINT_PORT } : { address: endpoint.host, port: endpoint.port };
+
 export function nodeApiServer(cluster: Cluster): string {
-  const { endpoint } = cluster.api;
-  return endpoint === 'node-local' ? `https://127.0.0.1:${API_ENDPOINT_PORT}` : `https://${endpoint.host}:${endpoint.port}`;
+  const { address, port } = nodeEndpoint(cluster);
+  return `https://${address}:${port}`;
 }
 
 /**
- * Seconds for which an API server that ends serves on, so that load balancers notice it before. Those on the nodes give what it refuses to another one at once, so that it
- * does not matter where some of many notice later.
+ * Seconds that a stopping API server keeps serving, so that load balancers notice the shutdown first. Node-local ones retry a refused
+ * connection on another server at once, so it does not matter if some of them notice late.
  */
 export const noticeSeconds = ({ api: { endpoint } }: Cluster): number => (endpoint === 'node-local' ? 4 : endpoint.noticeSeconds);
 
 export const API_PORT = 6443;
 
-/** What runs on a control plane talks to the API server beside it. */
+/** Control plane components use the API server on their own host. */
 export const localApiServer = `https://127.0.0.1:${API_PORT}`;
 
 export const API_ENDPOINT_PORT = 6444;
 export const BIN = '/opt/slipway/bin';
-/** kubectl with rights that no binding can take away; only on control planes. Its cache is not left in somebody's home. */
+/** kubectl as super-admin, which does not depend on role bindings. Only on control planes. Its cache stays out of home directories. */
 export const KUBECTL = `${BIN}/kubectl --kubeconfig=/etc/kubernetes/super-admin.conf --cache-dir=/run/slipway/kubectl`;
 /**
- * For how many objects one call of kubectl asks without a pause. Beyond them it asks for five in a second, whatever the API server could do, and no flag
- * changes that (client-go, DefaultBurst and DefaultQPS in rest/config.go).
+ * The number of requests that one kubectl call sends without throttling. After that it sends five per second, and no flag changes this
+ * (client-go, DefaultBurst and DefaultQPS in rest/config.go).
  */
 export const KUBECTL_BURST = 10;
 export const PKI = '/etc/kubernetes/pki';
-/** Commands with what they need to know, for whoever works on a host. */
+/** Preconfigured wrapper commands for administrators on a host. */
 export const TOOLS = '/etc/slipway/tools';
 export const UNITS = '/etc/systemd/system';
-/** Namespaces of verifications begin like this. */
+/** The prefix of the namespaces that verification creates. */
 export const VERIFY_NAMESPACE_PREFIX = 'slipway-verify-';
 
 /** TLS suites of CIS 1.2.29 and 4.2.12; TLS 1.3 suites are not configurable in Go. */
@@ -113,8 +119,5 @@ export const tlsCipherSuites: readonly string[] = [
   'TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305',
 ];
 
-/** What the pods of a node are connected to. */
-export const BRIDGE = 'cni0';
-
-/** Whether an interface of this name is one that flannel, the CNI bridge or kube-proxy makes. */
-export const isOfPodNetwork = (name: string): boolean => /^(cni0|flannel[.\w-]*|kube-(ipvs0|dummy-if)|veth.*)$/.test(name);
+/** Whether kube-proxy creates an interface with this name. */
+export const isProxyInterface = (name: string): boolean => name === 'kube-ipvs0' || name === 'kube-dummy-if';

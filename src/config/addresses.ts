@@ -20,7 +20,7 @@ export interface Network {
   prefix: number;
 }
 
-/** Reads an IPv4 network such as `10.244.0.0/16`; bits behind the prefix are dropped. Returns undefined when it is none. */
+/** Parses an IPv4 CIDR such as `10.244.0.0/16`, ignoring host bits. Returns undefined if it is invalid. */
 export const parseNetwork = oncePerText((cidr): Readonly<Network> | undefined => {
   const [address, prefixText, ...rest] = cidr.split('/');
   if (address === undefined || prefixText === undefined || rest.length > 0 || !isIPv4(address) || !/^(\d|[12]\d|3[0-2])$/.test(prefixText))
@@ -31,15 +31,15 @@ export const parseNetwork = oncePerText((cidr): Readonly<Network> | undefined =>
   return { first, last: first + size - 1, prefix };
 });
 
-/** The network's own spelling: `10.244.1.7/16` gives `10.244.0.0/16`. Throws a RangeError when it is no IPv4 network. */
+/** The canonical form of a CIDR: `10.244.1.7/16` gives `10.244.0.0/16`. Throws a RangeError if it is not an IPv4 CIDR. */
 export function networkOf(cidr: string): string {
   const network = need(cidr);
   return `${toText(network.first)}/${network.prefix}`;
 }
 
 /**
- * The n-th address of a network, counted from its lowest: `nthAddress('10.96.0.0/16', 1)` is `10.96.0.1`; a negative n counts from the end
- * (-1 is the highest). Throws a RangeError when it is no IPv4 network or n lies outside of it.
+ * The n-th address of a network: `nthAddress('10.96.0.0/16', 1)` is `10.96.0.1`. A negative n counts from the end (-1 is the highest).
+ * Throws a RangeError if `cidr` is not an IPv4 CIDR or n is out of range.
  */
 export function nthAddress(cidr: string, n: number): string {
   const network = need(cidr);
@@ -48,12 +48,12 @@ export function nthAddress(cidr: string, n: number): string {
   return toText(address);
 }
 
-/** Whether the IPv4 address lies in the network; false for names and IPv6 addresses. Throws a RangeError when `cidr` is no IPv4 network. */
+/** Whether the IPv4 address is in the network; false for names and IPv6 addresses. Throws a RangeError for an invalid `cidr`. */
 export function contains(cidr: string, address: string): boolean {
   return has(need(cidr), parseAddress(address));
 }
 
-/** The same for what many are compared with, and so is parsed once. */
+/** Like `contains`, for values that are already parsed because they are compared many times. */
 export function has({ first, last }: Network, address: number | undefined): boolean {
   return address !== undefined && address >= first && address <= last;
 }
@@ -61,14 +61,14 @@ export function has({ first, last }: Network, address: number | undefined): bool
 /** An IPv4 address as a number from 0 to 2^32 - 1; undefined for names and IPv6 addresses. */
 export const parseAddress = oncePerText((address): number | undefined => (isIPv4(address) ? toNumber(address) : undefined));
 
-/** Whether two networks share an address. Throws a RangeError when one is no IPv4 network. */
+/** Whether two networks share an address. Throws a RangeError if either is not an IPv4 CIDR. */
 export function overlaps(a: string, b: string): boolean {
   const x = need(a);
   const y = need(b);
   return x.first <= y.last && y.first <= x.last;
 }
 
-/** What ipaddr.js calls the address: `unicast`, `private`, `loopback`, `linkLocal`, `multicast`, ... Throws when it is no IP address. */
+/** The ipaddr.js range name: `unicast`, `private`, `loopback`, `linkLocal`, `multicast`, ... Throws if it is not an IP address. */
 export function rangeOf(address: string): string {
   return ipaddr.parse(address).range();
 }
@@ -87,5 +87,5 @@ function toText(n: number): string {
   return [24, 16, 8, 0].map((shift) => Math.floor(n / 2 ** shift) % 256).join('.');
 }
 
-/** Where pods find the cluster's name server. */
+/** The ClusterIP of the cluster DNS Service. */
 export const dnsAddressIn = (serviceCidr: string): string => nthAddress(serviceCidr, 10);

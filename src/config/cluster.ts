@@ -1,10 +1,12 @@
-import type { ArtefactName, VersionOverrides } from './artefact-names.ts';
+import type { ChartConfig, KustomizationConfig } from './addon-sources.ts';
+import type { ArtifactName, VersionOverrides } from './artifact-names.ts';
+import type { ProviderChoice } from './providers.ts';
 
 export const PROXY_MODES = ['iptables', 'nftables', 'ipvs'] as const;
 /** The default of `api.endpoint.noticeSeconds`. */
 export const NOTICE_SECONDS = 30;
 
-/** The cluster as the rest of the program sees it: every default applied, everything that the file alone can tell checked. */
+/** The resolved cluster configuration: defaults are applied, and every check that needs only the cluster file has passed. */
 export interface Cluster {
   name: string;
   kubernetes: { version: string };
@@ -13,28 +15,35 @@ export interface Cluster {
     podCidr: string;
     nodeCidrMaskSize: number;
     serviceCidr: string;
-    /** Where nodes live; empty: derived from the hosts' addresses. */
+    /** The networks that contain the nodes. If empty, they are derived from the hosts' addresses. */
     nodeCidrs: readonly string[];
     clusterDomain: string;
+    provider: ProviderChoice['network'];
     flannel: { backend: 'vxlan' | 'host-gw' | 'wireguard' | 'udp'; store: 'kubernetes' | 'etcd'; mtu?: number | undefined };
     proxy: { mode: (typeof PROXY_MODES)[number] };
     forwarding: 'scoped' | 'accept';
-    /** Whether pods reach the metadata address of a cloud. */
+    /** Whether pods can reach the cloud metadata address. */
     metadataAccess: boolean;
     networkPolicy: boolean;
     /** Without `allowFrom`, NodePorts are closed to other networks only on hosts with an active firewall. */
     nodePorts: { allowFrom?: readonly string[] | undefined };
   };
-  runtime: { kind: 'containerd'; registryMirrors: readonly RegistryMirror[] };
+  runtime: { kind: ProviderChoice['runtime']; socket?: string | undefined; registryMirrors: readonly RegistryMirror[] };
   api: { endpoint: 'node-local' | { host: string; port: number; noticeSeconds: number }; certSANs: readonly string[] };
   artifacts: ArtifactsConfig;
-  addons: { coredns: boolean | CorednsOptions; metricsServer: boolean; manifests: readonly string[] };
-  /** Backups that the hosts make by themselves; undefined: none. */
+  addons: {
+    coredns: boolean | CorednsOptions;
+    metricsServer: boolean;
+    manifests: readonly string[];
+    kustomize: readonly KustomizationConfig[];
+    charts: readonly ChartConfig[];
+  };
+  /** Scheduled backups, which run on the hosts. Undefined if there are none. */
   backup?: BackupSchedule | undefined;
   rollout: {
-    /** How many nodes may be away at once while what they run changes: a number, or a percentage such as `10%`. */
+    /** How many nodes may be unavailable during a rolling update: a number, or a percentage such as `10%`. */
     maxUnavailable: number | string;
-    /** Until what was started has to serve: an API server may have long requests to end first, and a kubelet waits for it. */
+    /** Time for a started component to become healthy. An API server may have to finish long requests first, and a kubelet waits for it. */
     timeoutSeconds: number;
   };
   /** Without `certificateDays`, certificates between components expire with their CA. */
@@ -45,37 +54,37 @@ export interface Cluster {
 }
 
 export interface BackupSchedule {
-  /** OnCalendar of systemd. */
+  /** A systemd OnCalendar expression. */
   schedule: string;
-  /** Public keys of age. */
+  /** age public keys. */
   recipients: readonly string[];
   /** Directories on the hosts, and buckets. */
   to: readonly (string | { s3: Bucket })[];
-  /** How many stay in each of them. */
+  /** The number of backups to keep in each destination. */
   keep: number;
 }
 
 export interface Bucket {
   endpoint: string;
   bucket: string;
-  /** Empty, or without slashes at its ends. */
+  /** May be empty. Has no leading or trailing slash. */
   prefix: string;
   region: string;
   credentialsFile: string;
   caFile?: string | undefined;
-  /** Whether the bucket's name stands in the path of URLs, or before the name of the server. */
+  /** Whether the bucket name goes in the URL path, rather than in front of the host name. */
   pathStyle: boolean;
 }
 
 export interface CorednsOptions {
-  /** Domain to its name servers. */
+  /** Name servers by domain. */
   stubDomains: Readonly<Record<string, readonly string[]>>;
-  /** Empty: those of the nodes. */
+  /** If empty, the nodes' name servers are used. */
   forwarders: readonly string[];
   replicas?: number | undefined;
-  /** Whether every node has a cache of its own in front; `retiring`: it has, and new pods are not told of it. */
+  /** Whether every node runs a DNS cache. With `retiring`, the cache still runs but new pods do not use it. */
   nodeLocalCache: boolean | 'retiring';
-  /** The whole text, in place of ours. */
+  /** A complete Corefile that replaces the default one. */
   corefile?: string | undefined;
 }
 
@@ -85,33 +94,33 @@ export interface RegistryMirror {
   endpoints: readonly string[];
 }
 
-/** Where an artefact comes from on its own: everything but a bundle, which has all of them or none. */
-export type ArtefactOrigin = 'auto' | 'release' | 'go' | { mirror: string; user?: string | undefined; insecure?: boolean };
+/** The source of a single artifact. It cannot be a bundle, because a bundle supplies all artifacts or none. */
+export type ArtifactOrigin = 'auto' | 'release' | 'go' | { mirror: string; user?: string | undefined; insecure?: boolean };
 
 export interface ArtifactsConfig {
-  source: ArtefactOrigin | { bundle: string };
-  /** By name of the artefact; the others come from `source`. */
-  overrides: Readonly<Partial<Record<ArtefactName, ArtefactOrigin>>>;
+  source: ArtifactOrigin | { bundle: string };
+  /** Sources by artifact name. All other artifacts come from `source`. */
+  overrides: Readonly<Partial<Record<ArtifactName, ArtifactOrigin>>>;
   /** Versions that replace the defaults of the catalog. */
   versions?: VersionOverrides | undefined;
-  /** Whether Kubernetes' binaries, where they are downloaded, must have upstream's signature. */
+  /** Whether downloaded Kubernetes binaries must have a valid upstream signature. */
   verifySignatures?: boolean;
 }
 
 export type Role = 'control-plane' | 'etcd' | 'worker';
 
 export interface Host {
-  /** As in the file; when the file has none, the address, until facts give the hostname. */
+  /** The name in the cluster file. Without one, this is the address until the gathered facts supply the hostname. */
   name: string;
-  /** Whether the file gave the name. */
+  /** Whether the cluster file sets the name. */
   named: boolean;
-  /** Whether the cluster file has its private address; else the host is asked. */
+  /** Whether the cluster file sets the private address. Otherwise it is queried from the host. */
   located: boolean;
   /** Where SSH connects to. */
   address: string;
-  /** The address that the cluster's own traffic uses; undefined: `address` when it is an IP address, else from facts. */
+  /** The address for internal cluster traffic. Default: `address` if that is an IP address, otherwise taken from the host's facts. */
   privateAddress?: string | undefined;
-  /** Network interface for flannel; undefined: by the route to the other nodes. */
+  /** Network interface for flannel. Default: the interface that routes to the other nodes. */
   interface?: string | undefined;
   roles: readonly Role[];
   labels: Readonly<Record<string, string>>;
@@ -133,6 +142,6 @@ export interface SshConfig {
   become: 'sudo' | 'none';
   hostKeys: 'strict' | 'accept-new' | 'off';
   knownHosts?: string | undefined;
-  /** `[user@]host[:port]`, from the operator outwards. */
+  /** Jump hosts as `[user@]host[:port]`, in connection order. */
   jump: readonly string[];
 }

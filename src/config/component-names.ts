@@ -1,4 +1,4 @@
-/** The components whose units take command-line flags, and so may stand under spec.components. What runs in pods has its own manifest. */
+/** The components that run as systemd units and accept flags under spec.components. Those that run as pods have manifests instead. */
 export const COMPONENT_NAMES = [
   'etcd',
   'kube-apiserver',

@@ -1,10 +1,10 @@
 import type { Cluster, CorednsOptions } from './cluster.ts';
 
-/** Pods that the kubelet runs without having heard of them from the API. */
+/** The kubelet's directory for static pod manifests. */
 export const STATIC_PODS = '/etc/slipway/pods';
 
-export const dnsCacheWish = ({ addons: { coredns } }: Cluster): CorednsOptions['nodeLocalCache'] =>
+export const dnsCacheSetting = ({ addons: { coredns } }: Cluster): CorednsOptions['nodeLocalCache'] =>
   typeof coredns === 'object' && coredns.nodeLocalCache;
 
-/** Whether it runs: also while it retires, for the pods that know it. */
-export const hasDnsCache = (cluster: Cluster): boolean => dnsCacheWish(cluster) !== false;
+/** Whether the DNS cache runs. It also runs while `retiring`, for existing pods that still use it. */
+export const hasDnsCache = (cluster: Cluster): boolean => dnsCacheSetting(cluster) !== false;

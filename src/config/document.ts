@@ -8,13 +8,13 @@ import { type Locate, type Path, type Problem, problemsError } from './problem.t
 export interface ClusterDocument {
   /** The document as plain values. */
   value: unknown;
-  /** The same with every number as the text that stands in the file. */
+  /** Like `value`, but with every number as the text that is written in the file. */
   written: unknown;
-  /** The position of a path, or of the nearest thing above it that is there. */
+  /** The position of a path, or of its nearest existing ancestor. */
   locate: Locate;
 }
 
-/** Reads YAML 1.2 with positions. Throws SlipwayErrors (CLUSTER_FILE_INVALID) for everything that is wrong with it as YAML. */
+/** Parses YAML 1.2 and keeps positions. Throws SlipwayErrors (CLUSTER_FILE_INVALID) with all YAML errors. */
 export function readDocument(text: string, file: string): ClusterDocument {
   const lineCounter = new LineCounter();
   const at = (offset: number): Where => {
@@ -43,8 +43,8 @@ export function readDocument(text: string, file: string): ClusterDocument {
       hint: 'Remove the %YAML line.',
     });
   }
-  const told = new Set<string>();
-  const distinct = syntaxProblems.filter(({ offset, message }) => !told.has(`${offset} ${message}`) && told.add(`${offset} ${message}`));
+  const seen = new Set<string>();
+  const distinct = syntaxProblems.filter(({ offset, message }) => !seen.has(`${offset} ${message}`) && seen.add(`${offset} ${message}`));
   if (distinct.length > 0) {
     const offsets = new Map<Path, number>(distinct.map((problem) => [problem.path, problem.offset]));
     throw problemsError(distinct, file, (path) => at(offsets.get(path) ?? 0));
@@ -57,7 +57,7 @@ export function readDocument(text: string, file: string): ClusterDocument {
   }
 }
 
-/** Keys and the values of flags are text: 1.10 must not become 1.1, nor 0644 or 1e3 another number. */
+/** Keys and flag values are kept as text: 1.10 must not become 1.1, and 0644 or 1e3 must not be rewritten. */
 function valuesOf(document: Document.Parsed): Pick<ClusterDocument, 'value' | 'written'> {
   keepNumbersAsText(document.contents, 'keys');
   const value: unknown = document.toJS();
@@ -94,7 +94,7 @@ function explainYaml(code: string, message: string): { message: string; hint?: s
   }
 }
 
-/** The character offset of a path; parts that are not there are left out. */
+/** The character offset of a path, or of its nearest existing ancestor. */
 function offsetOf(document: Document.Parsed, path: Path, atKey: boolean): number {
   let node: Node | null = document.contents;
   let offset = node?.range?.[0] ?? 0;

@@ -11,11 +11,11 @@ import { didYouMean } from './suggest.ts';
 export type HostInput = ClusterFileInput['spec']['hosts'][number];
 
 /**
- * The text of a cluster file with one more host at the end of its list; every other byte stays as it is. Throws SlipwayError
- * CLUSTER_FILE_NOT_EDITABLE (usage) when the file cannot be changed safely. The result is not checked: parseCluster does that.
+ * Appends a host to the text of a cluster file, and preserves the rest of the file. Throws SlipwayError CLUSTER_FILE_NOT_EDITABLE (usage)
+ * if the file cannot be changed safely. Use parseCluster to validate the result.
  */
 export function addHost(text: string, hostInput: HostInput): string {
-  // Without the fields that are undefined.
+  // Drops undefined fields.
   const host = JSON.parse(JSON.stringify(hostInput)) as HostInput;
   const { document, list, value } = open(text);
   const expected = [...hostsOf(value), host];
@@ -29,8 +29,9 @@ export function addHost(text: string, hostInput: HostInput): string {
 }
 
 /**
- * The text of a cluster file without the hosts of these names or addresses; comments around them stay. All go in one cut: the file may be long, and one of
- * them may refer to another. Throws SlipwayError HOST_UNKNOWN, LAST_HOST or CLUSTER_FILE_NOT_EDITABLE (usage).
+ * Removes the hosts with these names or addresses from the text of a cluster file, and keeps the comments around them. All are removed in
+ * one edit, because the file may be long and one entry may refer to another. Throws SlipwayError HOST_UNKNOWN, LAST_HOST or
+ * CLUSTER_FILE_NOT_EDITABLE (usage).
  */
 export function removeHosts(text: string, names: readonly string[]): string {
   const { document, list, value } = open(text);
@@ -46,7 +47,7 @@ export function removeHosts(text: string, names: readonly string[]): string {
     });
   }
   const last = hosts.findLastIndex(stays);
-  // From the end, so that what is still to be cut stays where it is.
+  // Remove from the end, so that the offsets of the remaining entries stay valid.
   const edited = [...leaving]
     .sort((a, b) => b - a)
     .map((index) => (list.flow === true ? flowEntry(list, index, last) : blockEntry(text, list, index)))
@@ -56,7 +57,7 @@ export function removeHosts(text: string, names: readonly string[]): string {
   return rewritten({ text, document }, (whole) => isAsMeant(whole, value, expected));
 }
 
-/** Where the host of a name or an address stands in the list. Throws HOST_UNKNOWN (usage). */
+/** Returns a function that finds a host's index by name or address. That function throws HOST_UNKNOWN (usage). */
 function placeAmong(hosts: readonly unknown[]): (name: string) => number {
   const names = hosts.map((host) => String(valueAt(host, ['name']) ?? valueAt(host, ['address'])));
   return (name) => {
@@ -70,8 +71,8 @@ function placeAmong(hosts: readonly unknown[]): (name: string) => number {
 }
 
 /**
- * The text of a cluster file with the scalar at a path such as `['spec', 'kubernetes', 'version']` set; sections that are missing are added.
- * Throws SlipwayError CLUSTER_FILE_NOT_EDITABLE (usage).
+ * Sets the scalar at a path such as `['spec', 'kubernetes', 'version']` in the text of a cluster file, adding missing sections. Throws
+ * SlipwayError CLUSTER_FILE_NOT_EDITABLE (usage).
  */
 export function setField(text: string, path: readonly string[], field: string | number | boolean): string {
   const { document } = open(text);
@@ -84,13 +85,13 @@ export function setField(text: string, path: readonly string[], field: string | 
   try {
     document.setIn(path, field);
   } catch (error) {
-    // An alias is on the way.
+    // The path goes through an alias.
     throw notEditable(error);
   }
   return rewritten({ text, document }, (whole) => isDeepStrictEqual(plain(whole), expected));
 }
 
-/** A file without a version of Kubernetes has meant the default of its time: where that is another one now, it comes to name it. */
+/** Writes the Kubernetes version into a file that relied on the default, if the default is no longer the version `meant`. */
 export function keepVersion(text: string, meant: string): string {
   const path = ['spec', 'kubernetes', 'version'];
   return meant === DEFAULT_KUBERNETES_VERSION || valueAt(plain(text), path) !== undefined ? text : setField(text, path, meant);
@@ -114,7 +115,7 @@ function hostsOf(value: unknown): unknown[] {
   return Array.isArray(hosts) ? hosts : [];
 }
 
-/** Cutting text by position is only trusted when the result says exactly what was asked for. */
+/** An edit by text position is accepted only if the result parses to exactly the expected value. */
 function isAsMeant(edited: string, before: unknown, hosts: readonly unknown[]): boolean {
   const after = plain(edited);
   if (typeof before !== 'object' || before === null || after === undefined) return false;
@@ -126,12 +127,12 @@ function plain(text: string): unknown {
   try {
     return yamlValue(text);
   } catch {
-    // An alias whose anchor went with the host.
+    // For example, an alias whose anchor was removed with the host.
     return undefined;
   }
 }
 
-/** The document, which was read from the text and changed, written anew. That spells numbers anew too, and a flag of 0123 is not one of 123. */
+/** Serializes the whole edited document. This also reformats numbers, so it fails if a flag would change, such as from 0123 to 123. */
 function rewritten({ text, document }: { text: string; document: Document.Parsed }, isRight: (whole: string) => boolean): string {
   const flags = (of: string): unknown => valueAt(readDocument(of, '').written, ['spec', 'components']);
   try {
@@ -152,7 +153,7 @@ function notEditable(cause?: unknown): SlipwayError {
   });
 }
 
-/** A host behind the last one of a block list, written in the manner of that one. */
+/** Appends a host to a block list, in the style of the last entry. */
 function withEntry(text: string, last: Node, host: HostInput): string {
   if (!last.range) return text;
   const dash = ' '.repeat(columnOfDash(text, last.range[0]));
@@ -163,14 +164,14 @@ function withEntry(text: string, last: Node, host: HostInput): string {
   return splice(text, [end, end], `${text.slice(0, end).endsWith('\n') ? '' : newline}${entry}`);
 }
 
-/** From where to where an entry of a block list goes, whole lines. */
+/** The start and end offsets of a block list entry, in whole lines. */
 function blockEntry(text: string, list: YAMLSeq, index: number): [number, number] {
   const item = list.items[index];
   if (!isNode(item) || !item.range) return [0, 0];
   return [text.lastIndexOf('\n', item.range[0] - 1) + 1, lineEnd(text, item.range[1])];
 }
 
-/** From where to where an entry of a list in brackets goes, with the comma on the side of the last one that stays. */
+/** The start and end offsets of a flow list entry, including the comma on the side of the last remaining entry. */
 function flowEntry(list: YAMLSeq, index: number, last: number): [number, number] {
   const [before, item, after] = [list.items[index - 1], list.items[index], list.items[index + 1]].map((node) =>
     isNode(node) ? node.range : undefined,
@@ -180,7 +181,7 @@ function flowEntry(list: YAMLSeq, index: number, last: number): [number, number]
   return before ? [before[1], item[1]] : [0, 0];
 }
 
-/** Replaces the scalar at the path, or adds what is missing of the path as the first line of the mapping that is there. */
+/** Replaces the scalar at the path, or inserts the missing part of the path as the first entry of the deepest existing mapping. */
 function withField(
   { text, document }: { text: string; document: Document.Parsed },
   path: readonly string[],
@@ -204,13 +205,13 @@ function splice(text: string, [from, to]: readonly [number, number], insert: str
   return text.slice(0, from) + insert + text.slice(to);
 }
 
-/** Where the dash of the entry at this offset stands in its line. */
+/** The column of the dash that starts the entry at this offset. */
 function columnOfDash(text: string, offset: number): number {
   const start = text.lastIndexOf('\n', offset - 1) + 1;
   return Math.max(0, text.slice(start, offset).lastIndexOf('-'));
 }
 
-/** The offset behind the line that ends the value at this offset. */
+/** The offset just past the line on which the value at this offset ends. */
 function lineEnd(text: string, offset: number): number {
   if (offset > 0 && text[offset - 1] === '\n') return offset;
   const end = text.indexOf('\n', offset);

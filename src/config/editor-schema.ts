@@ -1,4 +1,7 @@
-/** The JSON Schema that Slipway writes beside a new cluster file. A relative path works in every clone of the user's repository, and without a network. */
+/**
+ * The JSON Schema that Slipway writes beside a new cluster file. A relative path works in every clone of the user's repository, and without
+ * a network.
+ */
 export const SCHEMA_FILE = 'cluster.schema.json';
 
 /** The first line of a cluster file, which points editors to that schema. */

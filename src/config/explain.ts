@@ -4,10 +4,10 @@ import { didYouMean } from './suggest.ts';
 
 /** What `slipway explain` says about one field. */
 export interface FieldHelp {
-  /** As in the file, with `[]` for every entry of a list and `NAME` for a key of one's own: `spec.hosts[].labels`. */
+  /** The field's path, with `[]` for any list entry and `NAME` for a user-defined key: `spec.hosts[].labels`. */
   path: string;
   type: string;
-  /** As YAML would write it; undefined when there is none or the description says it. */
+  /** The default as YAML. Undefined if there is none or the description states it. */
   default: string | undefined;
   required: boolean;
   description: string;
@@ -15,7 +15,10 @@ export interface FieldHelp {
   fields: readonly FieldHelp[];
 }
 
-/** Help for a field such as `spec.network.flannel`; `spec.` and list indexes may be left out, the empty path is the whole file. Throws SlipwayError FIELD_UNKNOWN (usage). */
+/**
+ * Help for a field such as `spec.network.flannel`. `spec.` and list indexes are optional, and the empty path means the whole file. Throws
+ * SlipwayError FIELD_UNKNOWN (usage).
+ */
 export function explainField(path: string): FieldHelp {
   const parts = path
     .replaceAll(/\[\d*\]/g, '.[]')
@@ -27,7 +30,7 @@ export function explainField(path: string): FieldHelp {
   throw new SlipwayError(`The cluster file has no field ${path}`, { code: 'FIELD_UNKNOWN', category: 'usage', hint: hintFor(parts) });
 }
 
-/** Every field of the file, outer ones before what is in them. */
+/** Every field of the cluster file, parents before their children. */
 export function allFields(): readonly FieldHelp[] {
   const flatten = (help: FieldHelp): FieldHelp[] => [help, ...help.fields.flatMap(flatten)];
   return flatten(describe(fileShape(), '', true)).filter((help) => help.path !== '');

@@ -1,6 +1,7 @@
 import { bech32 } from '@scure/base';
 import * as z from 'zod';
 import { isIPv4, isIPv6, networkOf, parseNetwork, rangeOf } from './addresses.ts';
+import { isExactVersion, parseImage } from './references.ts';
 import { didYouMean } from './suggest.ts';
 import * as syntax from './syntax.ts';
 
@@ -31,7 +32,7 @@ function complain(complaint: syntax.Complaint, suggestion?: string): Fault | und
   return complaint === undefined ? undefined : { complaint, suggestion };
 }
 
-/** The nearest valid name, if that is one. */
+/** The value normalized into a valid name, if that is possible. */
 function nearestName(value: string, check: (text: string) => syntax.Complaint): string | undefined {
   const name = value
     .toLowerCase()
@@ -43,6 +44,26 @@ function nearestName(value: string, check: (text: string) => syntax.Complaint): 
 export const clusterName = text((v) => complain(syntax.labelComplaint(v), nearestName(v, syntax.labelComplaint)), {
   pattern: '^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$',
 });
+
+/** Helm allows 53 characters for the name of a release. */
+export const addonName = text(
+  (v) =>
+    complain(v.length > 53 ? 'is longer than 53 characters' : syntax.labelComplaint(v), nearestName(v.slice(0, 53), syntax.labelComplaint)),
+  { pattern: '^[a-z0-9]([a-z0-9-]{0,51}[a-z0-9])?$' },
+);
+
+export const namespace = clusterName;
+
+export const chartVersion = text(
+  (v) => (isExactVersion(v) ? undefined : { complaint: 'is not an exact chart version', suggestion: 'three numbers, such as 1.4.2' }),
+  { examples: ['1.4.2'] },
+);
+
+export const imageReference = text(
+  (v) =>
+    parseImage(v) ? undefined : { complaint: 'is not an image reference', suggestion: 'such as registry.example.com/shop/web:1.4.2' },
+  { examples: ['registry.example.com/shop/web:1.4.2'] },
+);
 
 export const nodeName = text((v) => complain(syntax.nodeNameComplaint(v), nearestName(v, syntax.nodeNameComplaint)), {
   pattern: '^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$',
@@ -122,7 +143,7 @@ export const privateAddress = text(
   { pattern: '^[0-9]{1,3}(\\.[0-9]{1,3}){3}$' },
 );
 
-/** Addresses that no host can have for others to reach. */
+/** Rejects addresses at which other hosts cannot reach a host. */
 function addressFault(value: string, loopbackAllowed: boolean): Fault | undefined {
   switch (rangeOf(value)) {
     case 'loopback':
@@ -175,7 +196,7 @@ export const percentage = text(
   { pattern: '^([1-9][0-9]?|100)%$', examples: ['10%'] },
 );
 
-/** A name server as CoreDNS takes it: without a port it is asked on 53. */
+/** A name server in CoreDNS notation. The port defaults to 53. */
 export const nameServer = text(
   (v) => {
     const [, address = v, port] = /^([\d.]+):(\d+)$/.exec(v) ?? [];
@@ -222,7 +243,7 @@ export const registry = text((v) => {
 
 export const url = text(
   (v) => {
-    // The parser takes the second for a part of the first.
+    // The URL parser would treat a second URL as part of the first.
     if (/[\s,;]https?:\/\//i.test(v.trim())) return { complaint: 'is more than one URL', instead: 'this' };
     let parsed: URL;
     try {
@@ -238,7 +259,7 @@ export const url = text(
   { pattern: '^https?://' },
 );
 
-/** RFC 7617, 2: a colon ends the user. */
+/** RFC 7617, section 2: a user name cannot contain a colon. */
 export const login = text((v) => (/^[^:\p{Cc}]+$/u.test(v) ? undefined : { complaint: 'is not a plain user name', instead: 'the login' }));
 
 export const certificateName = text((v) => {
@@ -262,7 +283,7 @@ export const flagValue = z
   ])
   .describe('Value of the flag.');
 
-/** What the words mean only systemd knows; it is asked on the host. */
+/** Checks only the characters. systemd validates the expression on the host. */
 export const calendar = text(
   (v) => {
     if (/^[\w*:,./~ +-]+$/.test(v) && v.trim() !== '') return undefined;
@@ -271,7 +292,7 @@ export const calendar = text(
   { examples: ['04:30'] },
 );
 
-/** Native keys of age: bech32 (BIP 173) with the prefix age. */
+/** Native age public keys: bech32 (BIP 173) with the prefix `age`. */
 export const recipient = text(
   (v) => {
     if (/^AGE-SECRET-KEY-/i.test(v))
@@ -282,7 +303,7 @@ export const recipient = text(
   { pattern: '^age1[0-9a-z]+$' },
 );
 
-/** An endpoint is a server: the bucket has a field of its own. */
+/** An endpoint has no path, because the bucket is a separate field. */
 export const s3Endpoint = text(
   (v) => {
     if (/^https?:\/\/[\w.-]+(:\d{1,5})?\/?$/.test(v)) return undefined;

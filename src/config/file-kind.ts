@@ -33,7 +33,7 @@ export function fileKind(text: string): FileKind | undefined {
   return kindOfObject(text) ?? PATTERNS.find(([, pattern]) => pattern.test(text))?.[0];
 }
 
-/** The first match counts. */
+/** The first match wins. */
 const PATTERNS: readonly (readonly [FileKind, RegExp])[] = [
   ['script', /^#!/],
   ['publicKey', /^(?:\S+ )?(?:ssh-(?:rsa|ed25519)|ecdsa-sha2-\S+) AAAA/m],

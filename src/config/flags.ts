@@ -2,17 +2,17 @@ import type { Cluster } from './cluster.ts';
 import type { Problem } from './problem.ts';
 import { didYouMean } from './suggest.ts';
 
-/** The flags that a component of a certain version has, as it prints them itself. */
+/** The flags that a specific version of a component lists in its help output. */
 export interface PrintedFlags {
   version: string;
   names: readonly string[];
-  /** Of its feature gates in the cluster file, those that it does not have. */
+  /** Feature gates in the cluster file that the component does not know. */
   unknownGates?: readonly string[];
-  /** And those that it has locked to the other value. */
+  /** Feature gates in the cluster file that the component has locked to the opposite value. */
   lockedGates?: readonly string[];
 }
 
-/** The flags under spec.components that a component does not have; one whose flags are not known here has none. */
+/** Reports unsupported flags and feature gates under spec.components. Components that are missing from `printed` are skipped. */
 export function flagProblems({ components }: Pick<Cluster, 'components'>, printed: Readonly<Record<string, PrintedFlags>>): Problem[] {
   return Object.entries(components).flatMap(([component, { args }]) => {
     const known = printed[component];
@@ -42,5 +42,5 @@ export function flagProblems({ components }: Pick<Cluster, 'components'>, printe
   });
 }
 
-/** Whether the value of a boolean flag says no, as Go's ParseBool reads it. A flag that is not given says nothing. */
+/** Whether a boolean flag is set to false, as Go's ParseBool reads it. An unset flag does not count as off. */
 export const isOff = (value: string | undefined): boolean => /^(?:false|f|0)$/i.test(value ?? '');

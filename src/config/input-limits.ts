@@ -23,5 +23,5 @@ export const MAX_COREFILE_BYTES = 2 ** 20;
 /** Problems that are listed in one error; the rest is counted. */
 export const MAX_PROBLEMS_SHOWN = 100;
 
-/** `10,000`. */
+/** Formats a number with thousands separators: `10,000`. */
 export const formatLimit = (limit: number): string => String(limit).replaceAll(/\B(?=(?:\d{3})+$)/g, ',');

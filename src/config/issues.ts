@@ -9,19 +9,19 @@ type Issue = z.core.$ZodIssue;
 export interface Lookup {
   keysAt: (path: Path) => readonly string[];
   examplesAt: (path: Path) => readonly string[];
-  /** Each alternative in a few words. */
+  /** A short description of each allowed alternative. */
   allowedAt: (path: Path) => readonly string[];
   /** The document with its numbers as they are written. */
   written?: unknown;
 }
 
-/** Our words for what the schema found in the document `root`. */
+/** Converts the schema's issues in the document `root` into Slipway's error messages. */
 export function toProblems(issues: readonly Issue[], root: unknown, lookup: Lookup): Guess[] {
   return issues.flatMap((issue) => explain(issue, { root, lookup, above: [] }));
 }
 
-/** Leaves out missing fields that are there under a misspelt key: the two are one mistake. */
-export function withoutEchoes(guesses: readonly Guess[], root: unknown): Problem[] {
+/** Drops the problem of a missing field if the field is present under a misspelled key, which is already reported. */
+export function withoutMisspelledFields(guesses: readonly Guess[], root: unknown): Problem[] {
   const meant = new Set(guesses.flatMap(({ path, meant }) => (meant === undefined ? [] : [pathText([...path.slice(0, -1), meant])])));
   return guesses
     .filter(({ path }) => valueAt(root, path) !== undefined || !meant.has(pathText(path)))
@@ -120,13 +120,13 @@ function explainType(expected: string, value: unknown, path: Path): Words {
   return { message };
 }
 
-/** YAML 1.1's spellings of truth. */
+/** Suggests true or false for YAML 1.1 booleans such as yes and off. */
 function booleanHint(value: unknown): string | undefined {
   if (typeof value !== 'string') return undefined;
   return /^(yes|y|on|true)$/i.test(value) ? 'Did you mean true?' : /^(no|n|off|false)$/i.test(value) ? 'Did you mean false?' : undefined;
 }
 
-/** Where true or false could stand. */
+/** Whether the union accepts a boolean and the value is another spelling of one. */
 function isSpeltBoolean(branches: readonly (readonly Issue[])[], value: unknown): boolean {
   const isBoolean = (issue: Issue): boolean => issue.code === 'invalid_type' && issue.expected === 'boolean' && issue.path.length === 0;
   return branches.some((issues) => issues.some(isBoolean)) && booleanHint(value) !== undefined;
@@ -135,7 +135,7 @@ function isSpeltBoolean(branches: readonly (readonly Issue[])[], value: unknown)
 function explainChoice(options: readonly string[], value: unknown): Words {
   if (value === undefined) return { message: `is missing; it must be ${listed(options)}` };
   const message = `${show(value)} is not ${listed(options)}`;
-  // YAML 1.1 editors and people write off for false and the other way round.
+  // YAML 1.1 tools and users confuse off with false.
   if (typeof value === 'boolean') {
     const word = options.find((option) => (value ? ['on', 'yes'] : ['off', 'no', 'none']).includes(option));
     return { message, hint: word === undefined ? undefined : `Did you mean ${word}?` };
@@ -163,7 +163,7 @@ function explainSize(issue: Extract<Issue, { code: 'too_small' | 'too_big' }>, v
   return { message: `${show(value)} is out of range; it must be ${limit}` };
 }
 
-/** Of a union's branches the one that was meant: the only one whose complaint is not about the kind of value as a whole. */
+/** Picks the union branch that was probably meant: one that does not reject the type of the value as a whole. */
 function chooseBranch(branches: readonly (readonly Issue[])[], value: unknown): readonly Issue[] | undefined {
   const candidates = branches.filter((issues) => !issues.some((issue) => issue.path.length === 0 && issue.code === 'invalid_type'));
   if (typeof value === 'object' && value !== null) {
@@ -174,7 +174,7 @@ function chooseBranch(branches: readonly (readonly Issue[])[], value: unknown): 
   return candidates.length === 1 ? candidates[0] : undefined;
 }
 
-/** How many mistakes a branch sees; a misspelt key and the missing field that it stands for are one. */
+/** The number of mistakes in a branch. A misspelled key and the resulting missing field count as one. */
 function weight(issues: readonly Issue[]): number {
   const missing = issues.flatMap((issue) => (issue.code === 'unrecognized_keys' ? [] : [String(issue.path.at(-1))]));
   const unknown = issues.flatMap((issue) => (issue.code === 'unrecognized_keys' ? issue.keys : []));
@@ -199,7 +199,7 @@ function listed(options: readonly string[]): string {
   return options.length === 1 ? options[0]! : `one of ${options.join(', ')}`;
 }
 
-/** The value as a person would recognise it, cut to one short line. */
+/** Formats a value for a message, truncated to one short line. */
 export function show(value: unknown): string {
   if (Array.isArray(value)) return 'a list';
   if (typeof value === 'object' && value !== null) return 'a mapping';

@@ -50,8 +50,8 @@ interface Expanded {
 }
 
 /**
- * Replaces each alias by the node that it refers to, so that `toJS` runs in linear time: the library searches the document again for every alias.
- * Adds duplicate keys and unknown aliases to the `errors` of the document. Throws like parseYaml.
+ * Replaces each alias by the node that it refers to, so that `toJS` runs in linear time: the library searches the document again for every
+ * alias. Adds duplicate keys and unknown aliases to the `errors` of the document. Throws like parseYaml.
  */
 export function expandAliases(document: Document.Parsed): void {
   // An anchor maps to undefined while its own node is being read.

@@ -4,12 +4,15 @@ import { size } from '../base/words.ts';
 import { MAX_FILE_BYTES } from './input-limits.ts';
 import { type LoadedCluster, parseCluster } from './parse.ts';
 
-/** Reads a cluster file. Throws SlipwayError CLUSTER_FILE_MISSING or CLUSTER_FILE_UNREADABLE, or SlipwayErrors CLUSTER_FILE_INVALID (all usage). */
+/**
+ * Reads a cluster file. Throws SlipwayError CLUSTER_FILE_MISSING or CLUSTER_FILE_UNREADABLE, or SlipwayErrors CLUSTER_FILE_INVALID (all
+ * usage).
+ */
 export async function loadCluster(path: string): Promise<LoadedCluster> {
   return parseCluster(await readClusterFile(path), path);
 }
 
-/** The text of a cluster file. Throws like loadCluster, but for its contents. */
+/** Reads the text of a cluster file without validating it. Throws CLUSTER_FILE_MISSING or CLUSTER_FILE_UNREADABLE (usage). */
 export async function readClusterFile(path: string): Promise<string> {
   let bytes: Buffer | undefined;
   try {
@@ -41,7 +44,7 @@ export async function readClusterFile(path: string): Promise<string> {
       hint: 'Check that this is the right file. Settings that many hosts share take less space in spec.ssh or behind a YAML anchor.',
     });
   }
-  // Its byte order mark, either way round.
+  // A UTF-16 byte order mark, in either byte order.
   if (['fffe', 'feff'].includes(bytes.toString('hex', 0, 2))) {
     throw new SlipwayError(`The cluster file ${path} is UTF-16, and must be UTF-8`, {
       code: 'CLUSTER_FILE_UNREADABLE',

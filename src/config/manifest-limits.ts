@@ -4,8 +4,8 @@ import { size } from '../base/words.ts';
 import { formatLimit } from './input-limits.ts';
 
 /**
- * Limits of spec.addons.manifests. The YAML parser needs about 50 times the size of a document while it reads it, so documents have limits of their own.
- * The API server accepts no object above 3 MiB: only a List gets near them.
+ * Limits of spec.addons.manifests. The YAML parser needs about 50 times the size of a document while it reads it, so documents have limits
+ * of their own. The API server accepts no object above 3 MiB: only a List gets near them.
  */
 export const MANIFEST_LIMITS = {
   bytes: 100 * 2 ** 20,
@@ -69,7 +69,10 @@ interface Reading {
   at(offset: number): Where;
 }
 
-/** Yields one document at a time, so that only its syntax tree is in memory. Limits are checked before the recursive part of the parser runs. */
+/**
+ * Yields one document at a time, so that only its syntax tree is in memory. Limits are checked before the recursive part of the parser
+ * runs.
+ */
 export function* boundedDocuments(text: string, { options, lineCounter, at }: Reading): Generator<Document.Parsed> {
   const parser = new Parser(lineCounter.addNewLine);
   const composer = new Composer(options);
@@ -78,7 +81,7 @@ export function* boundedDocuments(text: string, { options, lineCounter, at }: Re
   lineCounter.addNewLine(0);
   for (const lexeme of new Lexer().lex(text)) {
     for (const token of parser.next(lexeme)) {
-      // Everything behind a stray token is another error.
+      // Stop here: everything after a stray token would be another error.
       if (token.type === 'error') return yield* composer.compose([token], true, parser.offset);
       if (token.type === 'document') [tokens, aliases] = [0, 0];
       yield* composer.next(token);

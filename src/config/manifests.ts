@@ -1,46 +1,38 @@
 import { type Document, isMap, isNode, isScalar, isSeq, LineCounter, type Scalar, visit } from 'yaml';
 import { messageOf, SlipwayError, SlipwayErrors, type Where } from '../base/errors.ts';
+import { sha256Of } from '../base/digest.ts';
+import { exactInteger, isExactInteger } from '../base/json.ts';
 import { show, valueAt } from './issues.ts';
 import { boundedDocuments, enforceDocumentLimits, enforceLimit, expandedSize } from './manifest-limits.ts';
 
-/** What tells an object from every other one. */
+/** The fields that identify an object. */
 export interface ManifestObject {
   apiVersion: string;
   kind: string;
-  /** As written: missing for what has no namespace, and for what lands in `default`. */
+  /** As written. Missing for cluster-scoped objects and for those that implicitly go into `default`. */
   namespace?: string;
   name: string;
 }
 
-/** An object with all that is written of it. */
+/** An object with all the fields from its manifest. */
 export interface WrittenObject {
+  apiVersion: string;
   kind: string;
   metadata: { name: string; namespace?: string };
 }
 
-/** An object of the files. Its content is kept as JSON, which takes a fraction of the memory of the parsed value. */
+/** An object from the manifest files. Its content is kept as JSON, which takes a fraction of the memory of the parsed value. */
 export interface ManifestEntry {
   object: ManifestObject;
   json: string;
 }
 
-/** A YAML document, by its offsets in `Manifests.text`. */
-interface ManifestDocument {
-  start: number;
-  end: number;
-  entries: readonly ManifestEntry[];
-}
-
-/** What spec.addons.manifests comes to. */
+/** The objects of some manifest files. */
 export interface Manifests {
-  /** All files, one after the other, as kubectl reads them. May hold secrets: it is in no plan and in no log. */
-  text: string;
-  objects: readonly ManifestObject[];
-  /** Those that stay until somebody deletes them: all but Jobs with `ttlSecondsAfterFinished`, which the cluster deletes itself. */
-  lasting: readonly ManifestObject[];
-  /** The objects in full. Their values are as secret as the text. */
+  /** Their content may hold secrets. */
   entries: readonly ManifestEntry[];
-  documents: readonly ManifestDocument[];
+  /** The digest of the files' text. Inventories store it, so the way it is computed must not change. */
+  digest: string;
   /** Paths of the files that have at least one object. */
   sources: ReadonlySet<string>;
 }
@@ -53,47 +45,21 @@ export interface ManifestFile {
 }
 
 /**
- * Reads no further than to the names of the objects and the types of Secrets' values: the rest is for the API server to judge. Throws
- * SlipwayErrors MANIFEST_INVALID (usage) with the position of everything that is wrong, and MANIFEST_TOO_LARGE (usage).
+ * Parses manifests, checking only object names and the types of Secret values. The API server validates the rest. Throws SlipwayErrors
+ * MANIFEST_INVALID (usage) with the position of every problem, and MANIFEST_TOO_LARGE (usage).
  */
 export function parseManifests(given: readonly ManifestFile[]): Manifests {
   const files = given.map(({ path, text }) => ({ path, text: text.replace(/^\uFEFF/, '') }));
-  const read = readDocuments(files);
-  const found = read.flat().flatMap(({ objects }) => objects);
-  let text = '';
-  const documents: ManifestDocument[] = [];
-  const append = (part: string, within: readonly Pick<ReadDocument, 'start' | 'end' | 'objects'>[]): void => {
-    // Every file begins with a separator: kubectl takes a stream that begins with { for nothing but JSON.
-    const offset = (text += '---\n').length;
-    for (const { start, end, objects } of within)
-      documents.push({ start: offset + start, end: offset + Math.min(end, part.length), entries: objects.map(({ entry }) => entry) });
-    text += `${part}\n`;
-  };
-  files.forEach((file, i) => append(file.text.trimEnd(), read[i]!));
-  for (const one of found) if (one.again !== undefined) append(one.again, [{ start: 0, end: one.again.length, objects: [one] }]);
+  const found = readDocuments(files).flatMap((documents) => documents.flatMap(({ objects }) => objects));
+  const texts = [...files.map(({ text }) => text.trimEnd()), ...found.flatMap(({ normalized }) => normalized ?? [])];
   return {
-    text,
-    objects: found.map(({ entry }) => entry.object),
-    lasting: found.filter(({ expires }) => !expires).map(({ entry }) => entry.object),
     entries: found.map(({ entry }) => entry),
-    documents,
+    digest: sha256Of(texts.map((text) => `---\n${text}\n`).join('')),
     sources: new Set(found.map(({ where }) => where.file!)),
   };
 }
 
-/** The text with some objects replaced. Documents without such an object stay exactly as they were written. */
-export function textWith({ text, documents }: Manifests, replacements: ReadonlyMap<ManifestEntry, WrittenObject>): string {
-  const jsonOf = (entry: ManifestEntry): string => (replacements.has(entry) ? JSON.stringify(replacements.get(entry)) : entry.json);
-  let [result, copied] = ['', 0];
-  for (const { start, end, entries } of documents) {
-    if (!entries.some((entry) => replacements.has(entry))) continue;
-    result += `${text.slice(copied, start)}${entries.map(jsonOf).join('\n---\n')}\n`;
-    copied = end;
-  }
-  return result + text.slice(copied);
-}
-
-/** Reading stops at this many problems: the input is then probably no manifest at all. */
+/** Parsing stops at this many problems, because the input is then probably not a manifest. */
 const MAX_FAULTS = 100;
 
 /** The documents of each file. */
@@ -127,14 +93,14 @@ function readDocuments(files: readonly ManifestFile[]): ReadDocument[][] {
   return read;
 }
 
-/** In lower case, and equal for the same kind in whatever version of its API it is written: kubectl finds a Namespace also as `namespace`. */
+/** `kind.group`, without the API version. The kind is lowercased because kubectl also accepts `namespace` for Namespace. */
 export function kindOf({ apiVersion, kind }: Pick<ManifestObject, 'apiVersion' | 'kind'>): string {
   return `${kind.toLowerCase()}.${groupOf(apiVersion)}`;
 }
 
 export const groupOf = (apiVersion: string): string => (apiVersion.includes('/') ? apiVersion.slice(0, apiVersion.indexOf('/')) : '');
 
-/** Equal for the same object. */
+/** A key that uniquely identifies the object. */
 export function identityOf({ namespace = 'default', name, ...type }: ManifestObject): string {
   return JSON.stringify([kindOf(type), namespace === '' ? 'default' : namespace, name]);
 }
@@ -144,19 +110,18 @@ export function nameOf({ kind, namespace, name }: ManifestObject): string {
   return `${kind} ${namespace === undefined ? '' : `${namespace}/`}${name}`;
 }
 
-/**
- * An object without a field of its own does not tell who made it: it gets one, so that it may be deleted when it leaves the files. All of it is said
- * again, also `spec: {}`: what the same manager leaves out the second time is taken away.
- */
-function marked({ apiVersion, kind, ...names }: ManifestObject, { kind: _, metadata, ...rest }: WrittenObject): string {
+/** The form in which an object without any field counts towards `Manifests.digest`. */
+function marked({ apiVersion, kind, ...names }: ManifestObject, { kind: _, metadata, ...rest }: Omit<WrittenObject, 'apiVersion'>): string {
   const annotations = { 'slipway.dev/made-from': 'spec.addons.manifests' };
   return JSON.stringify({ apiVersion, kind, metadata: { ...names, ...metadata, annotations }, ...rest });
 }
 
 /**
- * A Secret with all its keys in `data`; any other object as it is. What came from `stringData` belongs to nobody there, and would stay when it leaves the file.
+ * Moves a Secret's `stringData` into `data`; other objects are unchanged. Keys that come from `stringData` have no field manager in `data`,
+ * so they would remain after being removed from the manifest.
  *
- * @see https://kubernetes.io/docs/concepts/configuration/secret/ ("The stringData field for a Secret does not work well with server-side apply")
+ * @see https://kubernetes.io/docs/concepts/configuration/secret/ ("The stringData field for a Secret does not work well with server-side
+ * apply")
  */
 function withoutStringData(object: WrittenObject): WrittenObject {
   const { stringData, ...rest } = object as WrittenObject & Partial<Record<'data' | 'stringData', Record<string, Text> | null>>;
@@ -165,7 +130,7 @@ function withoutStringData(object: WrittenObject): WrittenObject {
 }
 
 /** A value of a Secret. */
-type Text = string | Uint8Array | null;
+type Text = string | null;
 
 const encoded = (values: Record<string, Text>, encoding: BufferEncoding): Record<string, string> =>
   Object.fromEntries(Object.entries(values).map(([key, text]) => [key, Buffer.from(text ?? '').toString(encoding)]));
@@ -179,16 +144,12 @@ interface Fault {
 interface Found {
   where: Where;
   entry: ManifestEntry;
-  /** A second form of the object that is applied after the files: see `marked` and `withoutStringData`. */
-  again: string | undefined;
-  expires: boolean;
+  /** A second form of the object that counts towards `Manifests.digest`. */
+  normalized: string | undefined;
 }
 
 interface ReadDocument {
-  /** Offsets of its content in the file. */
-  start: number;
-  end: number;
-  /** With its aliases expanded. */
+  /** The size with aliases expanded. */
   size: number;
   objects: readonly Found[];
   faults: readonly Fault[];
@@ -200,15 +161,15 @@ function* documentsIn({ path, text }: ManifestFile): Generator<ReadDocument> {
     const { line, col } = lineCounter.linePos(offset);
     return { file: path, line: Math.max(1, line), column: Math.max(1, col) };
   };
-  // YAML 1.1, as kubectl reads it: a name such as `on` is no text there, and of a key that stands twice the last counts.
+  // Parse YAML 1.1, as kubectl does: a name such as `on` is not a string, and the last of two duplicate keys wins.
   const options = { merge: true, uniqueKeys: false, version: '1.1', logLevel: 'error' } as const;
   for (const document of boundedDocuments(text, { options, lineCounter, at })) yield readDocument(document, at);
 }
 
 function readDocument(document: Document.Parsed, at: (offset: number) => Where): ReadDocument {
-  const [start, end] = document.contents?.range ?? [0, 0];
+  const [start] = document.contents?.range ?? [0];
   const where = at(start);
-  const without = (...faults: Fault[]): ReadDocument => ({ start, end, size: 0, objects: [], faults });
+  const without = (...faults: Fault[]): ReadDocument => ({ size: 0, objects: [], faults });
   const [error] = document.errors;
   if (error) return without(unreadable(error, at(error.pos[0])));
   let value: unknown;
@@ -220,7 +181,7 @@ function readDocument(document: Document.Parsed, at: (offset: number) => Where):
   if (value === null || value === undefined) return without();
   const size = expandedSize(value, () => where);
   const placed = objectsOf(value);
-  // kubectl would drop the first of two objects without a word, and we would delete it.
+  // kubectl would silently drop the first of two merged objects, and Slipway would then prune it.
   if ([[], ...placed.map((one) => one.path)].some((way) => valuesOf(nodeIn(document, way), 'kind').length > 1))
     return without({
       where,
@@ -236,13 +197,13 @@ function readDocument(document: Document.Parsed, at: (offset: number) => Where):
     if ('entry' in identified) objects.push(identified);
     else faults.push(identified);
   }
-  return { start, end, size, objects, faults };
+  return { size, objects, faults };
 }
 
-/** Without what the parser quotes: a password that begins with * | > or ! is what it stumbles over. */
+/** Removes the input that the parser quotes, because it may be a password that begins with * | > or !. */
 function unreadable(error: unknown, where: Where): Fault {
   const words = messageOf(error).replace(/(?<=\S): .*|(?<=escape sequence) .*| !\S+/gs, '');
-  // kubectl lets the lines of a quoted text or of brackets begin anywhere.
+  // Unlike this parser, kubectl accepts any indentation for the continuation lines of quoted strings and brackets.
   const open = /^Missing closing|sufficiently indented/.test(words);
   return {
     where,
@@ -251,23 +212,30 @@ function unreadable(error: unknown, where: Where): Fault {
   };
 }
 
-/** kubectl leaves as they are dates, 12:30, and what only looks like a number (e12, more than 16 hexadecimal digits). */
+/** kubectl keeps these as strings: dates, 12:30, and values that only look like numbers (e12, more than 16 hexadecimal digits). */
 const staysText = ({ value, format }: Scalar): boolean =>
   value instanceof Date ||
   (typeof value === 'number' && (!Number.isFinite(value) || format === 'TIME' || (format === 'HEX' && Math.abs(value) >= 2 ** 64)));
 
-/** With the values that kubectl reads. */
+const isLargeInteger = ({ value, source = '' }: Scalar): boolean =>
+  typeof value === 'number' && !Number.isSafeInteger(value) && /^-?[1-9]\d*$/.test(source);
+
+/** Converts a document to the values that kubectl would read. */
 function plain(document: Document.Parsed): unknown {
+  // The bounds in a CRD's schema are floating-point numbers for the API server too.
+  const roundsIntegers = document.get('kind') === 'CustomResourceDefinition';
   visit(document, {
     Scalar(_, node) {
       if (staysText(node)) node.value = node.source;
+      else if (!roundsIntegers && isLargeInteger(node)) node.value = exactInteger(BigInt(node.source!));
+      else if (node.value instanceof Uint8Array) node.value = Buffer.from(node.value).toString();
     },
   });
-  // Many aliases are a file's own affair; what a bomb would cost is bounded here.
+  // Allow many aliases, but bound the cost of an alias bomb.
   return document.toJS({ maxAliasCount: 1000 });
 }
 
-/** The nodes that are written under a key, which may stand more than once. */
+/** All nodes under a key, which may appear more than once. */
 function valuesOf(node: unknown, key: string | number): unknown[] {
   if (isSeq(node)) return [node.get(key, true)];
   return isMap(node) ? node.items.filter((pair) => isScalar(pair.key) && pair.key.value === key).map((pair) => pair.value) : [];
@@ -276,13 +244,13 @@ function valuesOf(node: unknown, key: string | number): unknown[] {
 const nodeIn = (document: Document.Parsed, path: Placed['path']): unknown =>
   path.reduce<unknown>((node, key) => valuesOf(node, key).at(-1), document.contents);
 
-/** A value, and the way to it in its document. */
+/** A value and its path in the document. */
 interface Placed {
   value: unknown;
   path: readonly (string | number)[];
 }
 
-/** The items of a List are objects of their own. */
+/** Expands a List into its items. */
 function objectsOf(value: unknown, path: Placed['path'] = []): Placed[] {
   const items = valueAt(value, ['items']);
   return /List$/.test(String(valueAt(value, ['kind']))) && Array.isArray(items)
@@ -292,7 +260,7 @@ function objectsOf(value: unknown, path: Placed['path'] = []): Placed[] {
 
 const isSecret = (value: unknown): boolean => valueAt(value, ['apiVersion']) === 'v1' && valueAt(value, ['kind']) === 'Secret';
 
-/** The API server would refuse these with their values, and write its answer to the audit log. */
+/** Finds Secret values of the wrong type. The API server would quote them in its error, which also goes to the audit log. */
 function mistypedIn({ value, path }: Placed, document: Document.Parsed): { message: string; hint: string; offset: number | undefined }[] {
   if (!isSecret(value)) return [];
   const nodeAt = (keys: string[]): unknown => nodeIn(document, [...path, ...keys]);
@@ -310,7 +278,7 @@ function mistypedIn({ value, path }: Placed, document: Document.Parsed): { messa
   });
 }
 
-const isText = (value: unknown): boolean => value === null || typeof value === 'string' || value instanceof Uint8Array;
+const isText = (value: unknown): boolean => value === null || (typeof value === 'string' && !isExactInteger(value));
 
 function identify(value: unknown, where: Where): Fault | Found {
   const fault = (message: string, hint?: string): Fault => ({ where, message, ...(hint === undefined ? {} : { hint }) });
@@ -347,8 +315,7 @@ function identify(value: unknown, where: Where): Fault | Found {
   return {
     where,
     entry: { object, json },
-    again: isBare ? marked(object, value as WrittenObject) : written === value ? undefined : json,
-    expires: kindOf({ apiVersion, kind }) === 'job.batch' && isWritten(valueAt(value, ['spec', 'ttlSecondsAfterFinished'])),
+    normalized: isBare ? marked(object, value as WrittenObject) : written === value ? undefined : json,
   };
 }
 

@@ -6,7 +6,7 @@ import { migrateClusterFile } from '../formats/migrations.ts';
 import type { Cluster } from './cluster.ts';
 import { readDocument } from './document.ts';
 import { MAX_COREFILE_BYTES } from './input-limits.ts';
-import { show, toProblems, valueAt, withoutEchoes } from './issues.ts';
+import { show, toProblems, valueAt, withoutMisspelledFields } from './issues.ts';
 import { resolvePath } from './paths.ts';
 import { type Locate, type Problem, problemsError, toWarning, type Warning } from './problem.ts';
 import { toCluster } from './resolve.ts';
@@ -19,13 +19,13 @@ import { refuseWrongKind } from './wrong-kind.ts';
 export interface LoadedCluster {
   cluster: Cluster;
   warnings: readonly Warning[];
-  /** Where a field stands in the file, for what is found out about it later. */
+  /** Finds a field's position in the file, for problems that are detected later. */
   locate: Locate;
 }
 
 /**
- * Reads the text of a cluster file; `path` is used for messages and for relative paths in it. Opens no file but the Corefile that it names. Throws SlipwayErrors
- * (CLUSTER_FILE_INVALID, usage) with every problem and its position.
+ * Parses the text of a cluster file. `path` is used in messages and to resolve relative paths. The only file it opens is a referenced
+ * Corefile. Throws SlipwayErrors (CLUSTER_FILE_INVALID, usage) with every problem and its position.
  */
 export function parseCluster(text: string, path: string): LoadedCluster {
   refuseWrongKind(text, path);
@@ -39,7 +39,7 @@ export function parseCluster(text: string, path: string): LoadedCluster {
   if (parsed === undefined) throw problemsError(sampleOfProblems(value, written), path, locate);
   if (!parsed.success) {
     const problems = toProblems(parsed.error.issues, value, { keysAt, examplesAt, allowedAt, written });
-    throw problemsError([...unread, ...withoutEchoes(problems, value), ...problemsOfRest(value, problems, path)], path, locate);
+    throw problemsError([...unread, ...withoutMisspelledFields(problems, value), ...problemsOfRest(value, problems, path)], path, locate);
   }
   const cluster = toCluster(parsed.data, (relative) => resolvePath(relative, path));
   const problems = checkRules(cluster, parsed.data);
@@ -69,7 +69,7 @@ function sampleOfProblems(value: unknown, written: unknown): Problem[] {
   ];
 }
 
-/** Without the keys of the file that begin with x-: they are the writer's own, and a place for what is named by anchors. */
+/** Drops top-level extension keys (`x-...`), which are user-defined and can hold YAML anchors. */
 function withoutOwnKeys(value: unknown): unknown {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(value).filter(([key]) => !key.startsWith('x-')));
@@ -77,7 +77,7 @@ function withoutOwnKeys(value: unknown): unknown {
 
 const COREFILE = ['spec', 'addons', 'coredns', 'corefile', 'file'] as const;
 
-/** Puts the text of a Corefile that is named in the place of its name: it is checked like one that stands there. */
+/** Replaces a reference to a Corefile with its text, so that it is validated like an inline one. */
 function readCorefile(value: unknown, path: string): Problem[] {
   const name = valueAt(value, COREFILE);
   if (typeof name !== 'string') return [];
@@ -95,12 +95,12 @@ function readCorefile(value: unknown, path: string): Problem[] {
   }
 }
 
-/** What the rules find in the part of the file that the schema could read. */
+/** Runs the rules on the part of the file that passed the schema. */
 function problemsOfRest(value: unknown, problems: readonly Problem[], path: string): Problem[] {
   let rest = salvage(value, problems);
   let parsed = clusterFileSchema.safeParse(rest.value);
   if (!parsed.success) {
-    // What had to have one of the parts that are gone goes too, such as a host without its address.
+    // Also drop whatever required a dropped field, such as a host without its address.
     const { hosts } = rest;
     const incomplete = toProblems(parsed.error.issues, rest.value, { keysAt, examplesAt, allowedAt }).map((one) => inFile(one, hosts));
     problems = [...problems, ...incomplete.map((one) => ({ ...one, path: one.path.slice(0, -1) }))];
@@ -115,7 +115,7 @@ function problemsOfRest(value: unknown, problems: readonly Problem[], path: stri
     .map((problem) => inFile(problem, rest.hosts));
 }
 
-/** A file that is no cluster file of ours needs one sentence, not thirty about its fields. */
+/** Reports a file that is not a Slipway cluster file as one problem, instead of one for each field. */
 function foreignFile(value: unknown): Problem[] {
   if (value === null || value === undefined) return [{ path: [], message: 'the file is empty', hint: 'slipway init writes one for you.' }];
   if (typeof value !== 'object' || Array.isArray(value))

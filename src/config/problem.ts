@@ -12,15 +12,15 @@ export interface Problem {
   message: string;
   /** What to write instead, or what to do. */
   hint?: string | undefined;
-  /** The other place that the message speaks of. */
+  /** The path of another field that the message refers to. */
   also?: Path;
-  /** Set for what is allowed but probably not meant: a stable name. */
+  /** A stable warning code. Set if the value is allowed but probably unintended. */
   warning?: string;
 }
 
-/** Something in the cluster file that works but is probably not meant. */
+/** Something in the cluster file that works but is probably unintended. */
 export interface Warning {
-  /** Stable: UPPER_SNAKE. */
+  /** A stable code in UPPER_SNAKE case. */
   code: string;
   message: string;
   where: Where;

@@ -6,7 +6,7 @@ import { DEFAULT_KUBERNETES_VERSION, KIND } from './schema.ts';
 
 type Spec = ClusterFileInput['spec'];
 
-/** What a new cluster file says; everything left out keeps its default and is shown as a comment. */
+/** The settings for a new cluster file. Omitted sections keep their defaults, which are shown as comments. */
 export interface ClusterFileAnswers extends Omit<Spec, 'hosts'> {
   name?: string | undefined;
   /** At least one. */
@@ -15,7 +15,7 @@ export interface ClusterFileAnswers extends Omit<Spec, 'hosts'> {
   remarks?: readonly string[] | undefined;
 }
 
-/** A new cluster file with comments: what was answered as YAML, the most useful defaults beside it as comments. */
+/** Renders a new cluster file: the answers as YAML, and the most useful defaults as comments. */
 export function renderClusterFile(answers: ClusterFileAnswers): string {
   const { name, hosts, remarks = [], ...spec } = answers;
   const lines = [
@@ -28,7 +28,7 @@ export function renderClusterFile(answers: ClusterFileAnswers): string {
     `metadata: { name: ${scalar(name ?? 'kubernetes')} }`,
     '',
     'spec:',
-    // Always written: the version of a cluster must not change with the default of the program.
+    // Always written, so that a cluster's version does not change when Slipway's default does.
     ...section('kubernetes', { version: spec.kubernetes?.version ?? DEFAULT_KUBERNETES_VERSION }, []),
     '',
     '  # SSH connection settings. Each host can override them.',
@@ -92,7 +92,7 @@ export function flowText(value: unknown): string {
   return fields.length === 0 ? '{}' : `{ ${fields.map(([key, inner]) => `${scalar(key)}: ${flowText(inner)}`).join(', ')} }`;
 }
 
-/** A scalar as it may stand in a flow collection. */
+/** Formats a scalar so that it is valid inside a flow collection. */
 function scalar(value: unknown): string {
   const text = stringify([value], { lineWidth: 0, collectionStyle: 'flow', flowCollectionPadding: false }).trim();
   return text.slice(1, -1);

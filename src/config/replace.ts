@@ -5,8 +5,8 @@ import { isCode, messageOf, SlipwayError } from '../base/errors.ts';
 import { tryReplacing } from '../base/writable.ts';
 
 /**
- * Replaces a cluster file's text: whoever reads it, or is killed meanwhile, finds the old one or the new one. Mode and owner stay, and a link is
- * followed. Throws SlipwayError CLUSTER_FILE_OUTDATED (failed).
+ * Replaces a cluster file atomically. Preserves its mode and owner, and follows a symlink. Throws SlipwayError CLUSTER_FILE_OUTDATED
+ * (failed).
  */
 export async function writeClusterFile(path: string, text: string): Promise<void> {
   try {
@@ -22,7 +22,7 @@ export async function writeClusterFile(path: string, text: string): Promise<void
   }
 }
 
-/** Writes a cluster file or its lock before any host is touched, whole or not at all. Throws SlipwayError CLUSTER_FILE_UNWRITABLE (usage). */
+/** Atomically writes a cluster file or its lock file before any host is changed. Throws SlipwayError CLUSTER_FILE_UNWRITABLE (usage). */
 export async function createFile(path: string, text: string): Promise<void> {
   try {
     await mkdir(dirname(path), { recursive: true });
@@ -33,8 +33,8 @@ export async function createFile(path: string, text: string): Promise<void> {
   }
 }
 
-/** Throws the same beforehand, and makes nothing; of a directory that is not there yet nothing is known. */
-export async function tryCreating(path: string): Promise<void> {
+/** Throws like `createFile` if the path is not writable, without creating anything. A missing directory passes the check. */
+export async function checkCreatable(path: string): Promise<void> {
   await tryReplacing(path).catch((error: unknown) => {
     if (!isCode(error, 'ENOENT')) throw notCreated(path, error);
   });

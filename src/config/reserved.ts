@@ -2,7 +2,7 @@ import { contains } from './addresses.ts';
 import type { Cluster } from './cluster.ts';
 import type { Complaint } from './syntax.ts';
 
-/** Why no node can be called that: by such a name clients find the API and the Services, and a node's certificate would do for them too. */
+/** Why a node cannot have this name. Clients use such names for the API and Services, so the node's certificate would be valid for them. */
 export function reservedNameComplaint(name: string, { clusterDomain }: Pick<Cluster['network'], 'clusterDomain'>): Complaint {
   if (name === 'operator') return 'is what Slipway calls the machine that it runs on';
   if (/^localhost(\.|$)/.test(name)) return 'is the loopback name of every host';
@@ -11,7 +11,7 @@ export function reservedNameComplaint(name: string, { clusterDomain }: Pick<Clus
   return undefined;
 }
 
-/** Why no node can have that address. */
+/** Why a node cannot have this address. */
 export function reservedAddressComplaint(address: string, { podCidr, serviceCidr }: Cluster['network']): Complaint {
   if (contains(serviceCidr, address)) return `is inside serviceCidr, ${serviceCidr}`;
   if (contains(podCidr, address)) return `is inside podCidr, ${podCidr}`;

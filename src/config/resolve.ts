@@ -1,3 +1,4 @@
+import { toChart, toKustomization } from './addon-sources.ts';
 import type { BackupSchedule, Cluster, Host, Role, SshConfig, Taint } from './cluster.ts';
 import type { ClusterFile } from './schema.ts';
 import { parseTaint } from './syntax.ts';
@@ -7,7 +8,7 @@ type FileSsh = FileHost['ssh'];
 
 const ROLE_ORDER: readonly Role[] = ['control-plane', 'etcd', 'worker'];
 
-/** Turns the file as written into the cluster as the program sees it. `resolvePath` makes paths absolute. */
+/** Resolves the parsed cluster file into a Cluster. `resolvePath` makes paths absolute. */
 export function toCluster(file: ClusterFile, resolvePath: (path: string) => string): Cluster {
   const { spec } = file;
   const etcdIsNamed = spec.hosts.some((host) => host.roles.includes('etcd'));
@@ -23,7 +24,13 @@ export function toCluster(file: ClusterFile, resolvePath: (path: string) => stri
       ...spec.artifacts,
       source: typeof source === 'object' && 'bundle' in source ? { bundle: resolvePath(source.bundle) } : source,
     },
-    addons: { ...spec.addons, coredns: toCoredns(spec.addons.coredns), manifests: spec.addons.manifests.map(resolvePath) },
+    addons: {
+      ...spec.addons,
+      coredns: toCoredns(spec.addons.coredns),
+      manifests: spec.addons.manifests.map(resolvePath),
+      kustomize: spec.addons.kustomize.map((entry) => toKustomization(entry, resolvePath)),
+      charts: spec.addons.charts.map((entry) => toChart(entry, resolvePath)),
+    },
     ...(spec.backup === undefined ? {} : { backup: toBackup(spec.backup, resolvePath) }),
     rollout: spec.rollout,
     pki: spec.pki,
@@ -37,7 +44,7 @@ export function toCluster(file: ClusterFile, resolvePath: (path: string) => stri
   };
 }
 
-/** A Corefile that was named has been read. */
+/** A Corefile given by path has already been replaced with its text. */
 function toCoredns(coredns: ClusterFile['spec']['addons']['coredns']): Cluster['addons']['coredns'] {
   if (typeof coredns === 'boolean') return coredns;
   const { corefile, ...options } = coredns;

@@ -2,11 +2,11 @@ import type { Path, Problem } from './problem.ts';
 
 export interface Salvage {
   value: unknown;
-  /** For each host that is left, its place in the file. */
+  /** The original index of each remaining host. */
   hosts: readonly number[];
 }
 
-/** What is left of the document without the parts that have problems, so that the rest can be checked in the same run. */
+/** Copies the document without its invalid parts, so that the rest can be checked in the same run. */
 export function salvage(root: unknown, problems: readonly Problem[]): Salvage {
   const value = structuredClone(root);
   for (const problem of problems) drop(value, problem.path);
@@ -20,7 +20,7 @@ export function salvage(root: unknown, problems: readonly Problem[]): Salvage {
   return { value, hosts };
 }
 
-/** The same problem in terms of the whole file. */
+/** Maps the host indexes in a problem back to those of the original file. */
 export function inFile(problem: Problem, hosts: readonly number[]): Problem {
   const mapped = (path: Path): Path => {
     const [spec, list, index, ...rest] = path;
@@ -31,7 +31,7 @@ export function inFile(problem: Problem, hosts: readonly number[]): Problem {
 
 const DROPPED = 'dropped';
 
-/** Removes what is at the path. A missing field takes what contains it along, an entry of a list the whole list, unless it is a host. */
+/** Removes the value at the path. For a missing field it removes the parent, and for a list entry other than a host, the whole list. */
 function drop(root: unknown, path: Path): void {
   const parent = find(root, path.slice(0, -1));
   const key = path.at(-1);

@@ -1,16 +1,21 @@
 import * as z from 'zod';
 import { API_VERSION } from '../base/api-version.ts';
-import { ARTEFACT_NAMES, VERSIONED_ARTIFACTS } from './artefact-names.ts';
+import { chartEntry, kustomizeEntry } from './addon-sources.ts';
+import { ARTIFACT_NAMES, VERSIONED_ARTIFACTS } from './artifact-names.ts';
 import { NOTICE_SECONDS, PROXY_MODES } from './cluster.ts';
 import { COMPONENT_NAMES } from './component-names.ts';
+import { NETWORK_PROVIDERS, RUNTIME_KINDS } from './providers.ts';
 import * as fields from './fields.ts';
 
 export const KIND = 'Cluster';
 export const DEFAULT_KUBERNETES_VERSION = '1.37.4';
 
 export const DEFAULT_CLUSTER_DOMAIN = 'cluster.local';
-/** Where scheduled backups lie when nobody says otherwise. */
+/** The default destination of scheduled backups. */
 export const LOCAL_BACKUPS = '/var/backups/slipway';
+
+/** The maximum number of charts in a cluster file, and likewise of kustomizations. */
+const MAX_ADDONS = 200;
 
 const sshFields = {
   user: fields.userName.optional().describe('SSH user. Default: the user in ssh_config, or your local user name.'),
@@ -76,7 +81,7 @@ const host = z.strictObject({
   ssh: ssh.prefault({}).describe('SSH settings for this host. Omitted fields are inherited from spec.ssh.'),
 });
 
-/** Where one artefact may come from; a bundle has all of them. */
+/** The sources for a single artifact. A bundle is not among them, because it supplies all artifacts. */
 const origin = [
   z.enum(['auto', 'release', 'go']),
   z.strictObject({
@@ -109,7 +114,7 @@ const network = z.strictObject({
     .min(16)
     .max(28)
     .default(24)
-    .describe("Prefix length of each node's subnet of podCidr. 24 allows 254 pods per node."),
+    .describe("Prefix length of each node's subnet of podCidr. 24 allows 253 pods per node."),
   serviceCidr: fields.cidr.default('10.96.0.0/16').describe('Service address range, from /12 to /24. Cannot be changed later.'),
   nodeCidrs: z
     .array(fields.cidr)
@@ -118,6 +123,10 @@ const network = z.strictObject({
       "Networks that contain the nodes; firewall rules allow traffic from them. Default: the hosts' private networks, up to /16, or otherwise their individual addresses.",
     ),
   clusterDomain: fields.domain.default(DEFAULT_CLUSTER_DOMAIN).describe('DNS domain for Services. Cannot be changed later.'),
+  provider: z
+    .enum(NETWORK_PROVIDERS)
+    .default('flannel')
+    .describe('Pod network: flannel, or none to install your own CNI plugin. Cannot be changed later.'),
   flannel: z
     .strictObject({
       backend: z
@@ -135,7 +144,7 @@ const network = z.strictObject({
       mtu: z.int().min(576).max(9216).optional().describe('MTU of the pod network. Default: derived by flannel from the interface MTU.'),
     })
     .prefault({})
-    .describe('Pod network settings.'),
+    .describe('Settings for provider: flannel.'),
   proxy: z
     .strictObject({
       mode: z.enum(PROXY_MODES).default('iptables').describe('Proxy mode that kube-proxy uses to implement Services.'),
@@ -154,7 +163,12 @@ const network = z.strictObject({
     .describe(
       "Allow pods to reach the cloud metadata address (169.254.169.254), which exposes the host's credentials to any client. DNS on that address is always allowed.",
     ),
-  networkPolicy: z.boolean().default(true).describe('Enforce NetworkPolicy objects, with kube-router on every node.'),
+  networkPolicy: z
+    .boolean()
+    .default(true)
+    .describe(
+      'Enforce NetworkPolicy objects, with kube-router on every node. With provider: none, whether your CNI plugin enforces them; verify tests it.',
+    ),
   nodePorts: z
     .strictObject({
       allowFrom: z
@@ -168,7 +182,7 @@ const network = z.strictObject({
     .describe('NodePort settings.'),
 });
 
-// More are refused by CoreDNS.
+// CoreDNS rejects more than 15.
 const nameServers = z.array(fields.nameServer).max(15);
 
 const coredns = z.strictObject({
@@ -234,7 +248,17 @@ const spec = z.strictObject({
   network: network.prefault({}).describe('Pod, service and node networks.'),
   runtime: z
     .strictObject({
-      kind: z.enum(['containerd']).default('containerd').describe('Container runtime.'),
+      kind: z
+        .enum(RUNTIME_KINDS)
+        .default('containerd')
+        .describe(
+          'Container runtime: containerd, which Slipway installs, or external for a CRI runtime that you manage. Cannot be changed later.',
+        ),
+      socket: z
+        .string()
+        .regex(/^\/[\w./@+-]{1,106}$/, 'must be the absolute path of a Unix socket, without unix://, such as /run/crio/crio.sock')
+        .optional()
+        .describe('With kind: external, the path of the CRI socket on every node. Cannot be changed later.'),
       registryMirrors: z
         .array(
           z.strictObject({
@@ -275,8 +299,8 @@ const spec = z.strictObject({
         .describe('Where the binaries come from: auto | release | { mirror: URL } | { bundle: FILE } | go.'),
       overrides: z
         .partialRecord(
-          z.enum(ARTEFACT_NAMES),
-          z.union([...origin]).describe(`auto | release | { mirror: URL } | go, for one of ${ARTEFACT_NAMES.join(', ')}.`),
+          z.enum(ARTIFACT_NAMES),
+          z.union([...origin]).describe(`auto | release | { mirror: URL } | go, for one of ${ARTIFACT_NAMES.join(', ')}.`),
         )
         .default({})
         .describe('Source overrides for individual artifacts, such as { containerd: { mirror: URL } }.'),
@@ -304,6 +328,12 @@ const spec = z.strictObject({
         .array(fields.path)
         .default([])
         .describe('Custom manifests to apply, as files or directories (read recursively). Relative to the directory of this file.'),
+      kustomize: z
+        .array(kustomizeEntry)
+        .max(MAX_ADDONS)
+        .default([])
+        .describe('Kustomizations to build and apply, each as a directory or a mapping. Relative to the directory of this file.'),
+      charts: z.array(chartEntry).max(MAX_ADDONS).default([]).describe('Helm charts, each installed as a Helm release.'),
     })
     .prefault({})
     .describe('Cluster add-ons.'),
@@ -400,5 +430,5 @@ export const clusterFileSchema = z
 
 /** The file after the schema: defaults applied, paths not yet resolved, hosts not yet merged with spec.ssh. */
 export type ClusterFile = z.output<typeof clusterFileSchema>;
-/** What a person may write. */
+/** The cluster file as a user may write it. */
 export type ClusterFileInput = z.input<typeof clusterFileSchema>;

@@ -2,7 +2,7 @@ import * as z from 'zod';
 import type { Path } from './problem.ts';
 import { clusterFileSchema } from './schema.ts';
 
-/** The part of JSON Schema (draft 2020-12) that ours uses. */
+/** The subset of JSON Schema (draft 2020-12) that the cluster file schema uses. */
 export interface JsonSchema {
   $ref?: string;
   type?: string | string[];
@@ -25,7 +25,7 @@ export interface JsonSchema {
 
 let cached: JsonSchema | undefined;
 
-/** What a person may write, as JSON Schema. */
+/** The JSON Schema of the cluster file as a user may write it. */
 export function fileShape(): JsonSchema {
   cached ??= {
     ...(z.toJSONSchema(clusterFileSchema, { io: 'input' }) as JsonSchema),
@@ -34,7 +34,7 @@ export function fileShape(): JsonSchema {
   return cached;
 }
 
-/** The shapes that can stand at a path: several where the schema allows alternatives, none where nothing can stand. */
+/** The schemas that apply at a path: several if there are alternatives, none if the path is not allowed. */
 function shapesAt(path: Path): readonly JsonSchema[] {
   return path.reduce<readonly JsonSchema[]>((shapes, part) => shapes.flatMap((shape) => inside(shape, part)), [fileShape()]);
 }
@@ -65,12 +65,12 @@ export function keysAt(path: Path): readonly string[] {
   );
 }
 
-/** Examples of what can stand at a path. */
+/** Example values for a path. */
 export function examplesAt(path: Path): readonly string[] {
   return shapesAt(path).flatMap((shape) => alternatives(shape).flatMap((one) => (one.examples ?? []).map(String)));
 }
 
-/** What can stand at a path, each alternative in a few words: `auto`, `a text`, `{ mirror }`. */
+/** A short description of each alternative that is allowed at a path: `auto`, `a string`, `{ mirror }`. */
 export function allowedAt(path: Path): readonly string[] {
   return [...new Set(shapesAt(path).flatMap(alternatives).flatMap(allowedBy))];
 }

@@ -1,4 +1,4 @@
-/** Words of other installers for what we call differently. */
+/** Terms from other installers, mapped to Slipway's. */
 const SYNONYMS: Readonly<Record<string, string>> = {
   master: 'control-plane',
   controlplane: 'control-plane',
@@ -37,7 +37,10 @@ const SYNONYMS: Readonly<Record<string, string>> = {
   flags: 'args',
 };
 
-/** The word that was probably meant: same but for case and dashes, a synonym of other installers, or at most a third of its letters away. */
+/**
+ * The word that was probably meant: one that differs only in case and separators, a synonym from another installer, or one within an edit
+ * distance of a third of its length.
+ */
 export function didYouMean(word: string, known: readonly string[]): string | undefined {
   const plain = (text: string) => text.toLowerCase().replaceAll(/[-_ ]/g, '');
   const same = known.find((candidate) => plain(candidate) === plain(word));
@@ -53,7 +56,7 @@ export function didYouMean(word: string, known: readonly string[]): string | und
   return best.distance <= Math.max(1, Math.floor(Math.min(word.length, best.candidate.length) / 3)) ? best.candidate : undefined;
 }
 
-/** Insertions, deletions, substitutions and swaps of neighbours (optimal string alignment); words are cut to 64 letters. */
+/** Counts insertions, deletions, substitutions and transpositions (optimal string alignment). Words are truncated to 64 characters. */
 export function editDistance(from: string, to: string): number {
   const a = from.slice(0, 64);
   const b = to.slice(0, 64);

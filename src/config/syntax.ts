@@ -1,7 +1,7 @@
-/** What is wrong with a text, as a clause that follows the text itself ("... has capital letters"); undefined when nothing is. */
+/** What is wrong with a value, as a clause that follows it ("... has capital letters"). Undefined if the value is valid. */
 export type Complaint = string | undefined;
 
-/** RFC 1123 label: what a cluster's name must be, as it becomes part of file and kubeconfig names. */
+/** Checks an RFC 1123 label. A cluster name must be one, because it becomes part of file and kubeconfig names. */
 export function labelComplaint(text: string): Complaint {
   if (text === '') return 'is empty';
   if (text.length > 63) return `has ${text.length} characters; at most 63 are allowed`;
@@ -57,7 +57,7 @@ export function labelValueComplaint(text: string): Complaint {
   return undefined;
 }
 
-/** Name that a resolver takes: like a subdomain, but capital letters and underscores occur in the wild. */
+/** Whether a resolver accepts the name: like a subdomain, but capital letters and underscores also occur in practice. */
 export function isHostName(text: string): boolean {
   return (
     text.length <= 253 && /^[A-Za-z0-9_]([\w-]*[A-Za-z0-9_])?(\.[A-Za-z0-9_]([\w-]*[A-Za-z0-9_])?)*$/.test(text) && !/^[\d.]+$/.test(text)
@@ -70,7 +70,7 @@ export interface JumpHost {
   port?: number | undefined;
 }
 
-/** Reads `[user@]host[:port]`; undefined when it is not that. */
+/** Parses `[user@]host[:port]`. Returns undefined if the text has another form. */
 export function parseJump(text: string): JumpHost | undefined {
   const match = /^(?:([^@\s:/,][^\s:/,]*)@)?([^@\s:/]+)(?::(\d{1,5}))?$/.exec(text);
   if (match === null) return undefined;
@@ -81,13 +81,13 @@ export function parseJump(text: string): JumpHost | undefined {
   return { user, host, port };
 }
 
-/** Reads kubectl's spelling of a taint, `key[=value]:Effect`; undefined when it is not that. The effect is not checked. */
+/** Parses a taint in kubectl's notation, `key[=value]:Effect`. Returns undefined for another form. The effect is not checked. */
 export function parseTaint(text: string): { key: string; value: string; effect: string } | undefined {
   const match = /^([^=:\s]+)(?:=([^=:\s]*))?:([^=:\s]+)$/.exec(text);
   return match === null ? undefined : { key: match[1]!, value: match[2] ?? '', effect: match[3]! };
 }
 
-/** What Corefiles of older clusters have, and with which the CoreDNS of the catalogue does not start: by its release notes, https://coredns.io/tags/release/ */
+/** Directives from older Corefiles that prevent the catalog's CoreDNS from starting. Source: https://coredns.io/tags/release/ */
 const removedFromCoredns = [
   { found: /^\s*proxy\s/m, what: 'the plugin proxy', since: '1.5.0', suggestion: 'forward instead' },
   { found: /^\s*federation\s/m, what: 'the plugin federation', since: '1.7.0', suggestion: 'it without that plugin' },
@@ -100,10 +100,10 @@ function inKubernetes(option: string): RegExp {
   return new RegExp(`^\\s*kubernetes\\b.*\\{[^}]*^\\s*${option}\\s`, 'm');
 }
 
-/** Of a Corefile. */
+/** Strips the comments from a Corefile. */
 export const withoutComments = (text: string): string => text.replaceAll(/#.*$/gm, '');
 
-/** What would keep CoreDNS from serving the cluster with this Corefile; the rest is for CoreDNS to judge. */
+/** Finds what would stop CoreDNS from serving the cluster with this Corefile. CoreDNS itself validates the rest. */
 export function corefileComplaint(text: string): { complaint: string; suggestion?: string } | undefined {
   // Long runs of white space would make the patterns below quadratic.
   const lines = withoutComments(text).replaceAll(/\s+/g, (space) => (space.includes('\n') ? '\n' : ' '));
@@ -116,13 +116,13 @@ export function corefileComplaint(text: string): { complaint: string; suggestion
     };
   const removed = removedFromCoredns.find(({ found }) => found.test(lines));
   if (removed) return { complaint: `has ${removed.what}, which CoreDNS ${removed.since} has removed`, suggestion: removed.suggestion };
-  const unasked = unaskedBlock(lines);
-  if (unasked !== undefined)
-    return { complaint: `has the server block ${unasked} on port 53, which receives no queries`, suggestion: 'its zones with :1053' };
+  const unusedBlock = unusedPort53Block(lines);
+  if (unusedBlock !== undefined)
+    return { complaint: `has the server block ${unusedBlock} on port 53, which receives no queries`, suggestion: 'its zones with :1053' };
   return probedInCoredns.map((probed) => probeComplaint(lines, probed)).find((found) => found !== undefined);
 }
 
-/** Where the kubelet asks (coredns.yaml.hbs); these are the plugins' defaults too. */
+/** The ports that the kubelet probes (coredns.yaml.hbs), which are also the plugins' defaults. */
 const probedInCoredns = [
   { plugin: 'health', port: '8080' },
   { plugin: 'ready', port: '8181' },
@@ -137,8 +137,8 @@ function probeComplaint(lines: string, { plugin, port }: { plugin: string; port:
     : { complaint: `has ${plugin} on port ${ports[0]!}, but the kubelet probes port ${port}`, suggestion: `${plugin} :${port}` };
 }
 
-/** The first server block with nothing but plain DNS on port 53, which a zone without a port means too; unless CoreDNS forwards to itself there. */
-function unaskedBlock(lines: string): string | undefined {
+/** The first server block that listens only for plain DNS on port 53, the default port. Undefined if CoreDNS forwards to itself there. */
+function unusedPort53Block(lines: string): string | undefined {
   if (/^\s*forward\s.*[\s/](?:127\.[\d.]+|\[?::1\]?)(?::53)?(?:\s|$)/m.test(lines)) return undefined;
   const isOn53 = (key: string): boolean => /^(?:dns:\/\/)?[^:({]+(?::53)?$/.test(key);
   return blockKeys(lines)

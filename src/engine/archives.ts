@@ -1,13 +1,13 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 
-/** Bytes of a piece with memory of its own: so few that they are gone before the collector takes them for something that stays (see collectSent). */
+/** Size of a newly allocated chunk: small enough to be freed before the garbage collector promotes it to the old generation. */
 const PIECE = 128 << 10;
 
 /**
- * The bytes of an archive, piece by piece. Hosts share the kernel's copy of it: one in this program costs more to collect than to read again. To hand each
- * read to another thread and back would cost as much as the read itself.
+ * Reads an archive in chunks. Each host's upload reads it from the page cache again, which costs less than garbage-collecting a copy in
+ * this process. Reads are synchronous, because the thread pool would cost as much as the read itself.
  *
- * @param memory Where each piece is read to, over the one before; for who is done with a piece when he takes the next.
+ * @param memory A buffer to reuse for every chunk, for callers that are done with one chunk before they take the next.
  */
 export function* piecesOf(path: string, memory?: Buffer): Generator<Buffer> {
   const file = openSync(path, 'r');

@@ -4,7 +4,7 @@ import { ownVersion } from '../base/package-root.ts';
 import { sh, type Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import type { RunOptions } from '../remote/runner.ts';
-import { receive, type Delivery } from './actions/artefact.ts';
+import { receive, type Delivery } from './actions/artifact.ts';
 import { claimsOf, functionsFor, shellFor } from './actions/index.ts';
 import { piecesOf } from './archives.ts';
 import { armRollback, rollbackFunctions } from './boot-rollback.ts';
@@ -13,42 +13,47 @@ import { obtaining } from './relay.ts';
 import { INCOMING, KEPT, NEVER, OPT, RECORD, RUN, VAR } from './state.ts';
 import type { Content, ScriptAction, Step, WaitAction } from './step.ts';
 
-/** One script for several steps of a host, and what it reads. */
+/** One script that runs several steps on a host, and its input. */
 export interface Batch {
   script: Shell;
   stdin: NonNullable<RunOptions['stdin']>;
-  /** Where its hosts may give archives to each other: the host says which it wants, and is answered here. */
+  /** Set when hosts may relay archives to each other: the host requests an archive, and the reply is written to this stream. */
   conversation?: PassThrough;
 }
 
 export interface BatchOptions {
   run: string;
-  /** Marks the lines that report; everything else is output of the step. */
+  /** Marks status lines; all other lines are output of the step. */
   token: string;
   /** See Materials.bytes. */
   bytes(ref: string): Promise<Buffer | undefined>;
-  /** Whoever vouches for hosts that give others their archives; undefined: none does. */
-  giversAuthority?: string | undefined;
+  /** The CA certificate for hosts that serve archives to others; undefined when relaying is off. */
+  relayCa?: string | undefined;
 }
 
 /**
- * How what a change had replaced is after its step failed: nothing had been restarted; it serves as before; it does not serve either; systemd does not start
- * it; it could not be put back; it was not, because what runs cannot be spared.
+ * The result of rolling back a failed change.
+ * - untouched: nothing had been restarted.
+ * - serving: the previous version is healthy again.
+ * - broken: the previous version is unhealthy too.
+ * - unstartable: systemd cannot start the previous version.
+ * - irreversible: a rollback was not possible.
+ * - indispensable: the rollback was skipped, because the running process must not be stopped.
  */
-const PUT_BACK = ['untouched', 'serving', 'broken', 'unstartable', 'irreversible', 'indispensable'] as const;
-export type PutBack = (typeof PUT_BACK)[number];
+const ROLLBACK_RESULTS = ['untouched', 'serving', 'broken', 'unstartable', 'irreversible', 'indispensable'] as const;
+export type RollbackResult = (typeof ROLLBACK_RESULTS)[number];
 
-const REPORTED = ['started', 'done', 'failed', 'undone', ...PUT_BACK, 'stopped', 'displaced', 'wants'] as const;
+const REPORTED = ['started', 'done', 'failed', 'undone', ...ROLLBACK_RESULTS, 'stopped', 'displaced', 'wants'] as const;
 const REPORT = new RegExp(`^@\\S+ (${REPORTED.join('|')}) (\\d+)$`);
 
-/** What a line of a batch's output says. */
+/** A parsed line of a batch's output. */
 export type Report = { kind: (typeof REPORTED)[number]; index: number } | { kind: 'output'; text: string };
 
-/** What every script of steps begins with. */
+/** The common beginning of every step script. */
 const prelude = ({ run, token }: Pick<BatchOptions, 'run' | 'token'>, waitFor: boolean): Shell =>
   scriptOf('engine/steps', { TOKEN: token, ID: run, WAIT: waitFor ? 'wait' : 'end', RUN, VAR, OPT, RECORD, VERSION: ownVersion() });
 
-/** What a step may replace: kept for the case that the change fails. */
+/** Saves the path that a step may replace, for rollback. */
 function keep({ action }: Step): string {
   return action.kind === 'file' || action.kind === 'link' ? sh`s_keep ${action.path}\n` : '';
 }
@@ -56,7 +61,10 @@ function keep({ action }: Step): string {
 const indispensableOf = ({ indispensable }: WaitAction): Shell | undefined =>
   indispensable === undefined ? undefined : sh`s_is_due ${indispensable.unit} || exit 1\n` + indispensable.condition;
 
-/** Opens a change: what change.sh wants to know of its gates, and what they compare with. What cannot be noted is no reason not to begin. */
+/**
+ * Opens a change: defines the health check functions that change.sh calls, and records their baseline. A failure to record the baseline
+ * does not stop the change.
+ */
 function opening(change: readonly Step[], index: number): string {
   const gates = change.flatMap(({ action }) => (action.kind === 'wait' ? [action] : []));
   const units = new Set(change.flatMap(({ action }) => (action.kind === 'unit' ? [action.name, ...(action.clients ?? [])] : [])));
@@ -75,7 +83,7 @@ function opening(change: readonly Step[], index: number): string {
   ].join('\n');
 }
 
-/** Before the first of some steps in a row that only make paths: each would wait for the disk by itself. */
+/** Claims the paths of consecutive path-creating steps at once, before the first of them, to avoid one disk sync per step. */
 function claiming(steps: readonly Step[], index: number): Shell {
   const claimsAt = (at: number): readonly string[] | undefined => steps[at] && claimsOf(steps[at].action);
   if (claimsAt(index - 1) !== undefined) return '';
@@ -84,7 +92,7 @@ function claiming(steps: readonly Step[], index: number): Shell {
   return paths.length < 2 ? '' : sh`claim ${paths}\n`;
 }
 
-/** Steps of all lanes but delivery: run in order, stop at the first failure. */
+/** Builds the batch for any lane except delivery. Its steps run in order and stop at the first failure. */
 export async function stepsBatch(steps: readonly Step[], options: BatchOptions): Promise<Batch> {
   const stdin: Buffer[] = [];
   let text = '';
@@ -117,29 +125,29 @@ export const recordScript = (step: Step, run: string): Shell =>
   `${prelude({ run, token: 'record' }, false)}${forgetting(step)}\n${sh`s_end 0 0 ${step.id} ${wantedDigest(step)}`}\n`;
 
 export interface DeliveryOptions extends BatchOptions {
-  /** Is told how many bytes were taken from the archives. */
+  /** Called with the total number of archive bytes sent so far. */
   onSent(bytes: number): void;
 }
 
 /** Bytes of an archive that are read and sent at once. */
 const AT_ONCE = 512 << 10;
 
-/** Artefacts: one stream of archives, each unpacked while the next arrives. */
+/** Builds the batch for artifacts: one stream of archives, each unpacked while the next arrives. */
 export function deliveryBatch(
   steps: readonly Step[],
   deliveries: readonly (Delivery & { path: string })[],
   options: DeliveryOptions,
 ): Batch {
-  const { giversAuthority } = options;
-  let text = prelude(options, false) + obtaining(giversAuthority) + scriptOf('engine/delivery', { OPT, INCOMING });
+  const { relayCa } = options;
+  let text = prelude(options, false) + obtaining(relayCa) + scriptOf('engine/delivery', { OPT, INCOMING });
   for (const [index, step] of steps.entries()) {
     text += sh`\ns_begin ${index} ${step.id}\n` + claiming(steps, index);
     text += receive(deliveries[index]!, [index, step.id, wantedDigest(step)]);
   }
   text += '\nwait\n';
-  if (giversAuthority !== undefined) {
+  if (relayCa !== undefined) {
     const conversation = new PassThrough();
-    // A script may end before it has read all that it wanted.
+    // The script may exit before it has read everything it requested.
     conversation.on('error', () => {});
     return { script: text, stdin: conversation, conversation };
   }
@@ -155,7 +163,7 @@ export function deliveryBatch(
   return { script: text, stdin: archives() };
 }
 
-/** Reads one line of a batch's output. A report ends a line, which output without a final newline has begun. */
+/** Parses one line of a batch's output. A status report may follow step output that had no final newline. */
 export function readReports(line: string, token: string): Report[] {
   const at = line.lastIndexOf(`@${token} `);
   const match = at >= 0 && REPORT.exec(line.slice(at));
@@ -164,7 +172,7 @@ export function readReports(line: string, token: string): Report[] {
   return at === 0 ? [report] : [{ kind: 'output', text: line.slice(0, at) }, report];
 }
 
-/** What a step reads, in order. A file whose bytes only its host has reads nothing. */
+/** A step's input, in order. A file whose content exists only on the host has none. */
 async function bytesFor({ action }: Step, options: BatchOptions): Promise<Buffer[]> {
   const contents: Content[] =
     action.kind === 'file' ? [action.content] : action.kind === 'script' ? (action.stdin ?? []).map((ref) => ({ ref })) : [];

@@ -6,54 +6,33 @@ import type { Plan } from './plan.ts';
 import { VAR } from './state.ts';
 import type { FileAction, Step } from './step.ts';
 
-/**
- * What changes in files and in the cluster, by step id: unified diffs. Only for files whose new text is in the plan; keys and certificates are never read
- * back.
- */
+/** Unified diffs by step id. They cover only files whose new text is in the plan; keys and certificates are never read back. */
 export type Diffs = Readonly<Record<string, string>>;
 
 const LARGEST = 64 * 1024;
 
-/** Reads what is there now of what the plan changes: one round trip for each host concerned. For a reader only; no digest depends on it. */
+/** Reads the current content of the files that the plan changes, in one round trip per host. For display only: no digest depends on it. */
 export async function readDiffs(plan: Plan, runner: (host: string) => Promise<Runner>): Promise<Diffs> {
-  const changed = plan.steps.filter((step) => isChangedText(step) || step.preview !== undefined);
+  const changed = plan.steps.filter(isChangedText);
   const read = await Promise.all(
     [...groupBy(changed, ({ host }) => host)].map(async ([host, steps]) => {
       const { stdout } = await (await runner(host)).run(steps.map(look).join('\n'));
       const lines = stdout.split('\n');
       return steps.map((step, i) => {
         const text = Buffer.from(lines[i] ?? '', 'base64').toString();
-        return [step.id, isChangedText(step) ? diffOf(step.action, text) : objectDiffs(text)] as const;
+        return [step.id, diffOf(step.action, text)] as const;
       });
     }),
   );
   return Object.fromEntries(read.flat());
 }
 
-/** Shell text that prints one line. */
-function look(step: Step): string {
-  const shown: Shell = isChangedText(step) ? sh`cat ${step.action.path}` : step.preview!;
-  return `{ ${shown}\n} 2>/dev/null | head -c ${LARGEST} | base64 | tr -d '\\n'; echo`;
-}
-
-/** What `kubectl diff` prints, without its temporary files, and without what the API server counts by itself. */
-export function objectDiffs(text: string): string {
-  return text
-    .split(/^diff .*\/(?=[^/]+$)/m)
-    .flatMap((one) => {
-      const [name, ...rest] = one.split('\n');
-      const [, ...hunks] = rest.join('\n').split(/^(?=@@ )/m);
-      const telling = hunks
-        .map((hunk) => hunk.replaceAll(/^[-+] {2}(generation|resourceVersion): .*\n/gm, ''))
-        .filter((hunk) => /^[-+]/m.test(hunk));
-      return telling.length === 0 ? [] : [`${name}\n${telling.join('').trimEnd()}`];
-    })
-    .join('\n');
-}
+/** Shell text that prints the file as one line of base64. */
+const look = ({ action }: ChangedText): Shell => sh`cat ${action.path} 2>/dev/null | head -c ${LARGEST} | base64 | tr -d '\\n'; echo`;
 
 type ChangedText = Step & { action: FileAction & { content: { text: string } } };
 
-/** Not what we note for ourselves: that follows from all else. */
+/** Excludes Slipway's own records, which are derived from everything else. */
 function isChangedText(step: Step): step is ChangedText {
   const { action, reason } = step;
   if (action.kind !== 'file' || action.path.startsWith(`${VAR}/`)) return false;
@@ -66,7 +45,7 @@ function diffOf({ path, content }: ChangedText['action'], before: string): strin
   return lines.length > 3 ? lines.join('\n').trimEnd() : '';
 }
 
-/** The restart digest follows from everything else; a reader learns nothing from it. */
+/** Masks the restart digest, which is derived from everything else and means nothing to the user. */
 function withoutDigest(text: string): string {
   return text.replace(/^Environment=SLIPWAY_INPUTS=.*$/m, 'Environment=SLIPWAY_INPUTS=...');
 }

@@ -2,7 +2,7 @@ import type { RunnerStats } from '../remote/runner.ts';
 import type { Plan } from './plan.ts';
 import type { Step } from './step.ts';
 
-/** Everything the engine has to say. Codes and data are a documented contract (docs/events.md); texts are not. */
+/** All events that the engine emits. Codes and data are a documented contract (docs/events.md); message texts are not. */
 export type EngineEvent =
   | { code: 'run.started'; verb: string; run: string; cluster: string; hosts: readonly string[] }
   | { code: 'stage'; stage: Stage; detail?: string }
@@ -24,7 +24,7 @@ export type EngineEvent =
 
 export type Stage = 'gather' | 'check' | 'plan' | 'lock' | 'run' | 'verify';
 
-/** The part of a step that identifies it to a reader. */
+/** The fields that identify a step to the user. */
 export type StepName = Pick<Step, 'host' | 'phase' | 'summary'> & { id: string; kind: Step['action']['kind'] };
 
 /** As written to `--events`: one JSON object per line. `time` is ISO 8601 in UTC. */

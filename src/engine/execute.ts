@@ -4,13 +4,22 @@ import { isSlipwayError, messageOf } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
 import { quote } from '../base/quote.ts';
 import type { Runner } from '../remote/runner.ts';
-import type { Delivery } from './actions/artefact.ts';
+import type { Delivery } from './actions/artifact.ts';
 import { WAITS } from './actions/package.ts';
-import { deliveryBatch, readReports, recordScript, stepsBatch, type Batch, type BatchOptions, type PutBack, type Report } from './batch.ts';
+import {
+  deliveryBatch,
+  readReports,
+  recordScript,
+  stepsBatch,
+  type Batch,
+  type BatchOptions,
+  type RollbackResult,
+  type Report,
+} from './batch.ts';
 import { nameOf, type Emit } from './events.ts';
 import { lapsed } from './lock.ts';
 import type { LocalHandler, Materials } from './materials.ts';
-import { concernOf, laneOf, waitingFor, waitsFor } from './order.ts';
+import { concernOf, laneOf, dependentsOf, waitsFor } from './order.ts';
 import { hostsOf, type Plan } from './plan.ts';
 import { createRelay, type Relay, type Sharing } from './relay.ts';
 import { RUN } from './state.ts';
@@ -22,11 +31,11 @@ export interface ExecuteOptions {
   materials: Materials;
   local: Readonly<Record<string, LocalHandler>>;
   emit: Emit;
-  /** Aborted by the first Ctrl-C: steps that run are finished, no other is started. */
+  /** Aborted by the first Ctrl-C: running steps finish, and no new step starts. */
   stop: AbortSignal;
-  /** Writes the file that a script looks for before each step. */
+  /** Writes the stop file that a script checks before each step. */
   stopHost(host: string): void;
-  /** Throws when what serves on the host may not be replaced now. */
+  /** Throws when the host's running components must not be replaced now. */
   beforeChange?(host: string): void;
   /** How many hosts receive archives at the same time. */
   uploads?: number;
@@ -37,15 +46,15 @@ export interface Failure {
   message: string;
   /** The step's last lines of output. */
   evidence: string;
-  /** It had begun: what became of it on the host may be unknown. */
+  /** The step had started, so its result on the host may be unknown. */
   begun: boolean;
-  /** Of a change: what became of what it had replaced. */
-  putBack?: PutBack | undefined;
-  /** What was thrown, when the script itself did not get to say that it failed. */
+  /** For a step of a change: the result of the rollback. */
+  putBack?: RollbackResult | undefined;
+  /** The thrown error, when the script did not report the failure itself. */
   cause?: unknown;
 }
 
-/** A step that was never begun though nothing failed that it waits for. */
+/** A step that never started, although none of its prerequisites failed. */
 export interface Unfinished {
   step: Step;
   waitsFor: readonly string[];
@@ -53,10 +62,10 @@ export interface Unfinished {
 
 export interface Outcome {
   failures: readonly Failure[];
-  /** Empty unless the plan or the engine is wrong; never of a run that was stopped. */
+  /** Empty unless the plan or the engine has a bug. Always empty for an interrupted run. */
   unfinished: readonly Unfinished[];
   done: number;
-  /** Done, and put back when their change failed. */
+  /** Steps that completed and were rolled back when their change failed. */
   undone: number;
   skipped: number;
   stopped: boolean;
@@ -64,10 +73,10 @@ export interface Outcome {
 
 interface Rendered {
   batch: Batch;
-  /** What it brings, where it brings archives. */
+  /** The archives of a delivery batch. */
   deliveries?: readonly (Delivery & { path: string })[];
   relay?: Relay | undefined;
-  /** Is told how much of them has gone there. */
+  /** Called with the number of archive bytes that the host has received. */
   onSent?(bytes: number): void;
 }
 
@@ -75,29 +84,30 @@ type Status = 'waiting' | 'running' | 'done' | 'undone' | 'failed' | 'skipped';
 
 const EVIDENCE_LINES = 400;
 
-/** The hosts that a step is done for together; none: it is done for one. */
+/** The hosts that a multi-host step covers; empty for an ordinary step. */
 const eachOf = ({ action }: Step): readonly string[] => ('each' in action ? action.each : []);
 
-/** Seconds without a word from a script and without a byte of what it is sent; beside what a step waits for on purpose. */
+/** Idle timeout of a script (no output, no input read), in seconds. A step's own wait time is added to it. */
 const SILENCE = 600;
-/** Seconds more for a package manager: it says nothing before its end, and may wait for another one or for a slow mirror. */
+/** Extra idle seconds for a package manager, which prints nothing until it ends and may wait for a lock or a slow mirror. */
 const PACKAGES = 1800;
 
 /**
- * Runs a plan as a graph. Every host has its lanes; a lane sends all its ready steps as one script. The first failure ends its host and
- * whatever needs the failed step; the other hosts go on. What one host does for another one counts as the other's.
+ * Runs a plan as a dependency graph. Each host has several lanes (sequential queues), and a lane sends all its ready steps as one script.
+ * The first failure on a host stops that host and everything that depends on the failed step; other hosts continue. A step that one host
+ * runs on behalf of another counts as the other host's.
  */
 export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outcome> {
   const status = new Map<string, Status>(plan.steps.map((step) => [step.id, 'waiting']));
   const lanes = groupBy(plan.steps, laneOf);
-  /** Order within a lane is a promise too: what comes after a step that does not happen does not happen either. */
+  /** Lane order is a dependency too: when a step does not run, neither do the later steps of its lane. */
   const waits = waitsFor(plan.steps);
-  const waiting = waitingFor(plan.steps, waits);
+  const waiting = dependentsOf(plan.steps, waits);
   const byConcern = groupBy(plan.steps, concernOf);
   const busy = new Set<string>();
-  /** Lanes that may have something to do: at first all, then those of steps that have ended and of steps that waited for them. */
+  /** Lanes that may have ready steps: initially all, then the lanes of finished steps and of their dependents. */
   const awake = new Set(lanes.keys());
-  /** Sent to a host, which will tell how it went. */
+  /** Steps that were sent to a host, which will report their result. */
   const sent = new Set<string>();
   const failures: Failure[] = [];
   const uploadSlots = pLimit(options.uploads ?? 8);
@@ -115,12 +125,12 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
   const is = (id: string, value: Status): boolean => status.get(id) === value;
 
   const isLost = (id: string): boolean => is(id, 'failed') || is(id, 'skipped') || is(id, 'undone');
-  /** Of the hosts that a step is done for together, those on which nothing failed that it needs. */
+  /** The hosts of a multi-host step on which none of its prerequisites failed. */
   const stillFor = (step: Step): readonly string[] => {
     const lost = step.needs.filter(isLost).map((id) => concerned.get(id));
     return eachOf(step).filter((host) => !lost.includes(host));
   };
-  /** What is lost and keeps a step from being done: it may go on without some of the hosts that it is done for together. */
+  /** The failed, skipped or rolled-back prerequisite that blocks a step. A multi-host step can continue without some of its hosts. */
   const lostTo = (step: Step, ids: readonly StepId[]): StepId | undefined => {
     const lost = ids.filter(isLost);
     const spared = lost.length > 0 && stillFor(step).length > 0 ? eachOf(step) : [];
@@ -135,7 +145,7 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
     options.emit({ code: 'step.failed', step: nameOf(step), message, evidence });
     skipAfter(step);
   };
-  /** Its host does nothing more, and nobody does what waits for it, or for what is skipped with it. */
+  /** Skips the remaining steps of the failed step's host, and everything that depends on a failed or skipped step. */
   const skipAfter = (failed: Step): void => {
     const own = byConcern.get(concernOf(failed))!.filter(({ host }) => host !== OPERATOR);
     const reached = [...own, ...(waiting.get(failed.id) ?? [])];
@@ -159,7 +169,7 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
     return [...batch.values()];
   };
 
-  /** Steps of one host that go there as one script; while they waited for their turn, some may have been skipped. */
+  /** Runs steps of one host as one script. Some of them may have been skipped while they were queued. */
   const runBatch = async (chosen: readonly Step[]): Promise<void> => {
     const steps = chosen.filter((step) => is(step.id, 'waiting')).map(forThoseLeft);
     if (steps.length === 0 || options.stop.aborted) return;
@@ -178,9 +188,12 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
     let startedAt = 0;
     let output: string[] = [];
     let toldToStop = false;
-    let putBack: PutBack | undefined;
-    /** What this script still owes; nothing begins after a step that failed. Archives are unpacked while the next arrives: several may be running. */
-    const owed = (): Step[] => {
+    let putBack: RollbackResult | undefined;
+    /**
+     * The steps whose result this script has yet to report; nothing starts after a failed step. Several may be running, because an archive
+     * is unpacked while the next arrives.
+     */
+    const pendingSteps = (): Step[] => {
       const begun = steps.filter((step) => is(step.id, 'running'));
       if (begun.length > 0 || steps.some((step) => is(step.id, 'failed'))) return begun;
       return steps.filter((step) => is(step.id, 'waiting')).slice(0, 1);
@@ -207,7 +220,7 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
         const step = steps[report.index]!;
         if (report.kind === 'wants') {
           const wanted = deliveries?.[report.index];
-          // What cannot be read here ends the script, which says so.
+          // A local read error ends the script, which reports it.
           if (relay && wanted)
             relay
               .supply(host, wanted, { stdin: batch.conversation!, onSent: count })
@@ -224,14 +237,14 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
           set(step, 'done');
           options.emit({ code: 'step.done', step: nameOf(step), ms: Math.round(performance.now() - startedAt) });
           if (relay && step.lane === 'delivery') count(relay.arrived(host, deliveries![report.index]!));
-          // Whoever waits for it does not wait for the rest of its script.
+          // Start dependent steps now, without waiting for the rest of this script.
           pump();
         } else if (report.kind === 'undone') {
           set(step, 'undone');
           options.emit({ code: 'step.undone', step: nameOf(step) });
         } else if (report.kind === 'failed') {
           fail(step, `could not ${step.summary}`, { evidence: output.join('\n'), putBack });
-          // The next archive may be on its way still.
+          // The next archive may still be in transit.
           relay?.ended(host, { hasFailed: true });
         } else if (report.kind === 'displaced') {
           const cause = lapsed(host);
@@ -249,31 +262,30 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
       });
       for (const [index, { path }] of deliveries?.entries() ?? [])
         if (is(steps[index]!.id, 'failed')) await options.materials.doubt?.(path);
-      if (owed().length === 0 || (toldToStop && options.stop.aborted)) return;
-      if (!toldToStop && (await isTakenOver(host))) throw lapsed(host);
+      if (pendingSteps().length === 0 || (toldToStop && options.stop.aborted)) return;
+      if (!toldToStop && (await isTakenOver(host).catch(() => false))) throw lapsed(host);
       const message = toldToStop
         ? `${host} received an external request to stop (${RUN}/stop)`
         : `the script ended early (exit code ${result.code})`;
-      for (const step of owed()) fail(step, message, { evidence: (output.join('\n') + result.stderr).trim() });
+      for (const step of pendingSteps()) fail(step, message, { evidence: (output.join('\n') + result.stderr).trim() });
     } catch (error) {
       if (isInterruption(error)) return;
-      // What a step said before its connection broke explains nothing. When all had been told by then, nothing is unknown.
+      // Output from before a lost connection does not explain the loss. If every step had already reported, nothing fails.
       const evidence = isSlipwayError(error) && error.category === 'unreachable' ? '' : output.join('\n');
-      for (const step of owed()) fail(step, messageOf(error), { cause: error, evidence });
+      for (const step of pendingSteps()) fail(step, messageOf(error), { cause: error, evidence });
     }
   };
 
-  /** Whoever takes a host over ends what runs there; a script that is ended can't tell. */
+  /** Whether another run has taken over the host's lock. That run kills this run's scripts, so they cannot report it themselves. */
   const isTakenOver = async (host: string): Promise<boolean> => {
-    const asked = (await options.runner(host)).run(`[ "$(cat ${RUN}/token)" = ${quote(options.run)} ] || echo other`);
-    const { stdout } = await asked.catch(() => ({ stdout: '' }));
+    const { stdout } = await (await options.runner(host)).run(`[ "$(cat ${RUN}/token)" = ${quote(options.run)} ] || echo other`);
     return stdout.trim() === 'other';
   };
 
-  /** Whether somebody let go because the run was stopped: that is no failure, and its steps count as not begun. */
+  /** Whether the error comes from interrupting the run. That is not a failure, and the steps count as not started. */
   const isInterruption = (error: unknown): boolean => options.stop.aborted && isSlipwayError(error) && error.category === 'aborted';
 
-  /** Once for a run: hosts that have archives give them to all others. */
+  /** Creates the relay, once per run, through which hosts pass archives to each other. */
   const shared = async (): Promise<{ terms: Sharing; relay: Relay } | undefined> => {
     const terms = await options.materials.sharing?.();
     return terms && { terms, relay: createRelay(terms, options.runner) };
@@ -283,17 +295,17 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
     if (steps[0]!.lane !== 'delivery') return { batch: await stepsBatch(steps, batchOptions) };
     const deliveries = await Promise.all(
       steps.map(({ action, host }) => {
-        if (action.kind !== 'artefact') throw new Error(`the delivery lane carries artefacts only, not ${action.kind}`);
+        if (action.kind !== 'artefact') throw new Error(`the delivery lane carries artifacts only, not ${action.kind}`);
         return options.materials.archive(action.name, action.version, host);
       }),
     );
     const { terms, relay } = (await (sharing ??= shared())) ?? {};
     const onSent = tellerOf(steps[0]!, sumOf(deliveries));
-    const batch = deliveryBatch(steps, deliveries, { ...batchOptions, onSent, giversAuthority: terms?.authorityPem });
+    const batch = deliveryBatch(steps, deliveries, { ...batchOptions, onSent, relayCa: terms?.caPem });
     return { batch, deliveries, relay, onSent };
   };
 
-  /** Not of every chunk: with many hosts there are thousands. */
+  /** Throttles delivery events: with many hosts there are thousands of chunks. */
   const tellerOf = ({ host, phase }: Step, size: number): ((sent: number) => void) => {
     let told = 0;
     return (sent) => {
@@ -313,9 +325,10 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
       if (!handler) throw new Error(`the local task ${task} has no handler`);
       if (host !== OPERATOR && (await isTakenOver(host))) throw lapsed(host);
       await handler(parameters, {
-        host,
+        connect: () => options.runner(host),
         each: eachOf(step),
         progress: (text) => options.emit({ code: 'step.progress', step: nameOf(step), text }),
+        warn: (message, hint) => options.emit({ code: 'warning', message, hint }),
         signal: options.stop,
       });
       if (host !== OPERATOR) await (await options.runner(host)).run(recordScript(step, options.run));
@@ -349,7 +362,7 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
     }
   };
 
-  /** Nothing is under way and nothing stopped it: what is left waits for what will never be. */
+  /** Called when nothing is running. Unless the run was interrupted, steps that are still waiting can never start. */
   const unfinished = (): Unfinished[] => {
     const left = plan.steps.filter((step) => !options.stop.aborted && is(step.id, 'waiting'));
     const found = left.map((step) => ({ step, waitsFor: waits.get(step.id)!.filter((id) => !is(id, 'done')) }));
@@ -363,7 +376,7 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
   const onStop = (): void => hostsOf(plan).forEach((host) => options.stopHost(host));
   options.stop.addEventListener('abort', onStop, { once: true });
   pump();
-  // Also what is added meanwhile.
+  // The loop also visits work that is added while it waits.
   for (const work of running) await work;
   options.stop.removeEventListener('abort', onStop);
   await (await sharing)?.relay.close();
@@ -383,13 +396,13 @@ export async function execute(plan: Plan, options: ExecuteOptions): Promise<Outc
 
 const sumOf = (deliveries: readonly { size: number }[]): number => deliveries.reduce((sum, { size }) => sum + size, 0);
 
-/** Seconds that a step may wait on purpose; what is put back is waited for as the change was. */
+/** Seconds that a step may deliberately wait. Doubled in a change, because a rollback waits as long again. */
 function patienceOf({ action, change }: Step): number {
   if (action.kind === 'package') return PACKAGES;
   const once = action.kind === 'wait' || action.kind === 'script' ? (action.timeoutSeconds ?? 0) : 0;
   return change === undefined ? once : 2 * once;
 }
 
-/** Whether somebody who waits for the step wants to read this line of it at once. */
+/** Whether this line of a step's output is shown immediately as progress. */
 const isForReaders = (action: Action, text: string): boolean =>
   action.kind === 'package' ? text.startsWith(WAITS) : action.kind === 'script' && action.progress === true && text !== '';

@@ -1,8 +1,8 @@
-import { waitingFor, waitsFor } from './order.ts';
+import { dependentsOf, waitsFor } from './order.ts';
 import type { Plan } from './plan.ts';
 import type { Action, Step, StepId } from './step.ts';
 
-/** Seconds that a step of each kind takes on an ordinary host. A guess beforehand: a run soon knows better, and corrects it. */
+/** Typical duration of each kind of step, in seconds. This is an initial estimate, which is corrected during the run. */
 const usual: Readonly<Record<Action['kind'], number>> = {
   directory: 0.02,
   file: 0.03,
@@ -17,21 +17,21 @@ const usual: Readonly<Record<Action['kind'], number>> = {
   local: 2,
 };
 
-/** What may wait for something, such as a drain, mostly does. */
+/** A script with a timeout, such as a drain, usually does wait. */
 const secondsOf = (action: Action): number => (action.kind === 'script' && action.timeoutSeconds ? 10 : usual[action.kind]);
 
-/** How long the steps of a plan take. What hosts do at the same time counts once. */
+/** The estimated duration of a plan. Parallel work counts once. */
 export interface Expectation {
-  /** Seconds for all of it. */
+  /** Total seconds. */
   all: number;
-  /** Seconds for what comes from here on; steps that have ended stay ended. */
+  /** Remaining seconds. Assumes that a finished step stays finished. */
   left(hasEnded: (id: StepId) => boolean): number;
 }
 
-export function expectationOf({ steps }: Pick<Plan, 'steps'>): Expectation {
-  const waiting = waitingFor(steps, waitsFor(steps));
+export function estimateDuration({ steps }: Pick<Plan, 'steps'>): Expectation {
+  const waiting = dependentsOf(steps, waitsFor(steps));
   const known = new Map<StepId, number>();
-  /** From the beginning of a step to the end of the last that waits for it. */
+  /** Seconds from the start of a step to the end of its last dependent. */
   const from = (step: Step): number => {
     const found = known.get(step.id);
     if (found !== undefined) return found;

@@ -10,7 +10,7 @@ import { GIVING, INCOMING, RUN, VAR, type HostState } from './state.ts';
 export interface LockInfo {
   /** Identifies the run; scripts of another run refuse to start. */
   run: string;
-  /** `user@machine`, for the words that a second operator reads. */
+  /** `user@machine`, shown to another operator who finds the host locked. */
   operator: string;
   verb: string;
   /** ISO 8601. */
@@ -18,33 +18,36 @@ export interface LockInfo {
 }
 
 export interface HostLock {
-  /** Changes whenever a run did something on the host: an unchanged stamp means that what was gathered still holds. */
+  /** Changes whenever a run modifies the host. If it is unchanged, the gathered state is still valid. */
   stamp: string;
-  /** Why the lock is not held any more: the connection or the script that held it is gone, or it has lapsed. */
+  /** Why the lock is no longer held: its connection or script has ended, or it has expired. Undefined while it is held. */
   lost(): unknown;
-  /** The run's scripts begin no further step there. Travels with the heartbeats: the host may allow no session for more (MaxSessions of sshd). */
+  /**
+   * Stops the run's scripts on the host from starting further steps. Sent over the heartbeat session, because sshd may not allow another
+   * (MaxSessions).
+   */
   stop(): void;
   release(): Promise<void>;
 }
 
-/** For the time in which a lock waits for what an earlier run has left at work. */
+/** Options for the time in which `takeLock` waits for processes left by an earlier run. */
 export interface Waiting {
-  /** Is called once, when it begins. */
+  /** Called once, when the wait begins. */
   onWait?(): void;
-  /** Ends it, and the wait for a holder that is silent. */
+  /** Cancels this wait, and the wait for a holder that has missed heartbeats. */
   stop?: AbortSignal;
 }
 
 /** Shell text that prints the stamp which `takeLock` compares. */
 export const stampScript = `cksum 2>/dev/null <${VAR}/journal.ndjson || cksum </dev/null`;
 
-/** Prints who holds the lock, unless he is probably gone. */
+/** Prints the lock holder, unless its heartbeats have stopped. */
 export const HOLDER_PROBE = {
   name: 'holder',
   script: `[ -e ${RUN}/holder ] && [ $(($(date +%s) - $(stat -c %Y ${RUN}/beat))) -lt ${SILENT} ] && cat ${RUN}/holder`,
 };
 
-/** LOCKED for the first of these hosts on which a run was at work when it was read; undefined: there is none. */
+/** Returns LOCKED for the first host that was locked when its state was read, or undefined if none was. */
 export function lockedAmong(states: Readonly<Record<string, HostState>>): SlipwayError | undefined {
   for (const [host, { probes }] of Object.entries(states)) {
     const holder = probes[HOLDER_PROBE.name]?.split('\n')[0];
@@ -61,7 +64,7 @@ const locked = (host: string, holder: string): SlipwayError =>
     hint: 'wait until that run has finished; the lock of a terminated run expires after a minute',
   });
 
-/** Another run gets a lock only after it has lapsed, and may have come and gone since: whether there was one cannot be told. */
+/** The error for an expired lock. Another run may have taken and released the lock since then, which cannot be detected. */
 export const lapsed = (host: string): SlipwayError =>
   new SlipwayError(`the lock on ${host} has lapsed: the host received no heartbeat from this run for a minute`, {
     code: 'LOCK_LOST',
@@ -79,9 +82,10 @@ const ended = (host: string, code: number): SlipwayError =>
   });
 
 /**
- * Takes the host's lock and keeps it until `release`, until this program ends, or until 60 s after its last heartbeat unless an archive
- * is still arriving. A holder that has missed a heartbeat is waited for: most likely it is our own run of a moment ago, whose connection
- * broke without the host's knowing. What a lost run may have left running is ended first; package managers are waited for.
+ * Takes the host's lock and holds it until `release`, until this process exits, or until 60 s after the last heartbeat unless an archive is
+ * still arriving.
+ * Waits for a holder that has missed a heartbeat: it is most likely the user's previous run, whose connection broke without the host
+ * noticing. Processes left by a lost run are terminated first; package managers are waited for.
  *
  * @throws SlipwayError LOCKED (category locked) naming the holder; LOCK_FAILED; LOCK_LOST; ABORTED.
  */

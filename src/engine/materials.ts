@@ -1,25 +1,27 @@
-import type { Delivery } from './actions/artefact.ts';
+import type { Runner } from '../remote/runner.ts';
+import type { Delivery } from './actions/artifact.ts';
 import type { Sharing } from './relay.ts';
 
-/** Where the bytes come from that a plan only refers to. Handed to the engine by whoever runs it. */
+/** Provides the content that a plan only references. Supplied by the engine's caller. */
 export interface Materials {
-  /** The bytes of a content reference, at the moment the step runs; undefined: only the host has them. */
+  /** Resolves a content reference when the step runs. Undefined when the content exists only on the host. */
   bytes(ref: string): Promise<Buffer | undefined>;
-  /** The archive of an artefact as it is to be sent to this host. */
+  /** The archive of an artifact as it is to be sent to this host. */
   archive(name: string, version: string, host: string): Promise<Delivery & { path: string }>;
-  /** Is told the path of an archive whose delivery has failed: the fault may be in the file. */
+  /** Called with the path of an archive whose delivery failed, because the local file may be corrupt. */
   doubt?(path: string): Promise<void>;
-  /** Asked when archives are about to be sent; undefined: hosts give each other nothing. */
+  /** Called before archives are sent. Undefined means that hosts do not relay archives to each other. */
   sharing?(): Promise<Sharing | undefined>;
 }
 
 export interface LocalContext {
-  /** The step's host. */
-  host: string;
+  /** The connection that holds the lock of the step's host. */
+  connect: () => Promise<Runner>;
   /** The hosts of the action's `each` on which no prerequisite has failed. */
   each: readonly string[];
   /** Shows a line while the step runs. */
   progress: (text: string) => void;
+  warn: (message: string, hint: string) => void;
   signal: AbortSignal;
 }
 

@@ -2,18 +2,18 @@ import { bug } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
 import { OPERATOR, type Step, type StepId } from './step.ts';
 
-/** What orders a step: where it runs, and what must be done before. */
+/** The fields that determine a step's order: where it runs and what it depends on. */
 export type Ordered = Pick<Step, 'id' | 'host' | 'lane' | 'needs' | 'concerns'>;
 
 /** The host whose work ends when the step fails. */
 export const concernOf = ({ concerns, host }: Pick<Step, 'concerns' | 'host'>): string => concerns ?? host;
 
-/** Steps of one lane run one after the other. Local work has no order but its needs: certificates are issued while artefacts are fetched. */
+/** Steps of one lane run sequentially. Local steps are ordered only by their needs, so certificates are issued while artifacts download. */
 export function laneOf(step: Ordered): string {
   return step.host === OPERATOR ? step.id : `${step.host} ${step.lane} ${concernOf(step)}`;
 }
 
-/** By id: what a step waits for, which is its needs and the step before it in its lane. */
+/** Each step's prerequisites, by id: its needs and the previous step in its lane. */
 export function waitsFor(steps: readonly Ordered[]): Map<StepId, readonly StepId[]> {
   const last = new Map<string, StepId>();
   return new Map(
@@ -26,8 +26,8 @@ export function waitsFor(steps: readonly Ordered[]): Map<StepId, readonly StepId
   );
 }
 
-/** By id: the steps that wait for it. */
-export function waitingFor<S extends Ordered>(steps: readonly S[], waits: ReadonlyMap<StepId, readonly StepId[]>): Map<StepId, S[]> {
+/** Each step's dependents, by id. */
+export function dependentsOf<S extends Ordered>(steps: readonly S[], waits: ReadonlyMap<StepId, readonly StepId[]>): Map<StepId, S[]> {
   const waiting = new Map<StepId, S[]>();
   for (const step of steps) {
     for (const before of waits.get(step.id)!) {
@@ -39,10 +39,10 @@ export function waitingFor<S extends Ordered>(steps: readonly S[], waits: Readon
   return waiting;
 }
 
-/** The steps that can never begin: each waits for itself by way of others, or for what is not there. */
-export function neverBegun<S extends Ordered>(steps: readonly S[]): S[] {
+/** The steps that can never start, because of a dependency cycle or a missing prerequisite. */
+export function unstartableSteps<S extends Ordered>(steps: readonly S[]): S[] {
   const begun = new Set<StepId>();
-  /** By the id that is missing: lanes that stand still, each at a step. */
+  /** Blocked lanes and their positions, by the id of the step that they wait for. */
   const halted = new Map<StepId, [lane: readonly S[], at: number][]>();
   const moving = [...groupBy(steps, laneOf).values()].map((lane): [readonly S[], number] => [lane, 0]);
   for (const [lane, from] of moving) {
@@ -61,9 +61,9 @@ export function neverBegun<S extends Ordered>(steps: readonly S[]): S[] {
   return steps.filter(({ id }) => !begun.has(id));
 }
 
-/** Throws BUG, naming a circle, when some of these steps could never begin. */
-export function refuseCircles(steps: readonly Ordered[]): void {
-  const stuck = new Set(neverBegun(steps).map(({ id }) => id));
+/** Throws BUG, naming the cycle or the missing prerequisite, when some of these steps could never start. */
+export function assertAcyclic(steps: readonly Ordered[]): void {
+  const stuck = new Set(unstartableSteps(steps).map(({ id }) => id));
   if (stuck.size === 0) return;
   const waits = waitsFor(steps);
   const path: StepId[] = [];

@@ -1,6 +1,6 @@
 import type { Desired, Step } from './step.ts';
 
-/** One unit of work as a value: what it wants to be true of the hosts, computed from the context alone. */
+/** One unit of work: it computes the desired state of the hosts from the context alone. */
 export interface Phase<C> {
   /** Kebab-case, as `--skip-phase` takes it. */
   id: string;
@@ -10,30 +10,33 @@ export interface Phase<C> {
   plan(context: C): Desired[];
 }
 
-/** What one changing verb does, in order: what is looked at first, what is made true, and what must have come of it. `By`: what both look with. */
+/**
+ * Defines a command that changes hosts: preflight checks, phases, then verification. `By` is what checks and verification use to inspect
+ * the cluster.
+ */
 export interface Playbook<C, By> {
   verb: string;
-  /** Each warns of what somebody should know, or throws what stands in the way. None changes anything. */
+  /** Preflight checks. Each emits warnings or throws a blocking error, and changes nothing. */
   checks: readonly ((context: C, by: By) => void | Promise<void>)[];
   phases: readonly Phase<C>[];
-  /** Each throws what a finished plan must not do. */
+  /** Checks of the finished plan. Each throws if the plan does something that is not allowed. */
   planChecks?: readonly ((steps: readonly Step[], context: C, by: By) => void | Promise<void>)[] | undefined;
-  /** Throws what has not come about. */
+  /** Throws if the intended result was not reached. */
   verification(ended: Ended<C>, by: By): Promise<void>;
-  /** Ids of phases that are left out of this run: what they want counts as being so. */
+  /** Ids of phases to skip in this run. Their desired state is assumed to hold. */
   skip?: readonly string[];
-  /** Of what is due on hosts, only this is done; default: all. */
+  /** Filters the pending steps on hosts. Default: all of them. */
   only?(context: C): (step: Desired) => boolean;
 }
 
-/** The part of it that a plan is made of. */
+/** The part of a playbook that is needed to make a plan. */
 export type Work<C> = Pick<Playbook<C, never>, 'phases' | 'skip' | 'only'>;
 
-/** A run that came to its end. */
+/** A completed run. */
 export interface Ended<C> {
-  /** What was planned from. */
+  /** The context that the plan was made from. */
   context: C;
-  /** What was done. None: all was right already, and a quick look will do. */
+  /** The steps that ran. If there are none, everything was up to date and a quick check is enough. */
   steps: readonly Step[];
   /** Reads the hosts once more. */
   readAgain(): Promise<C>;

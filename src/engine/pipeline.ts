@@ -9,7 +9,7 @@ import { hostsOf, makePlan, type Plan } from './plan.ts';
 import type { Playbook } from './phase.ts';
 import type { HostState } from './state.ts';
 
-/** What gathering brings: the context that phases plan from, and what the engine compares with. */
+/** The result of gathering: the context for the phases, and the host states that the engine compares against. */
 export interface Gathered<C> {
   context: C;
   states: Readonly<Record<string, HostState>>;
@@ -19,29 +19,29 @@ export interface Gathered<C> {
 
 export interface Pipeline<C, By> {
   playbook: Playbook<C, By>;
-  /** What the playbook's checks and its verification look with. */
+  /** Passed to the playbook's checks and verification, for inspecting the cluster. */
   by: By;
   gather(): Promise<Gathered<C>>;
-  /** Throws when this is not the plan that is to be carried out. Called for an empty plan too. */
+  /** Throws to reject the plan. Also called for an empty plan. */
   accept?(plan: Plan): void;
-  /** Shows the plan and asks; false ends the verb with nothing changed. Not called for an empty plan. */
+  /** Shows the plan and asks for confirmation; false ends the command with nothing changed. Not called for an empty plan. */
   confirm(plan: Plan, gathered: Gathered<C>): Promise<boolean>;
-  /** Notes what is so now, whatever the verification will find. */
+  /** Records the new state, regardless of the result of verification. */
   record?(gathered: Gathered<C>): Promise<void>;
   runner(host: string): Promise<Runner>;
   operator(gathered: Gathered<C>): { materials: Materials; local: Readonly<Record<string, LocalHandler>> };
   lock: LockInfo;
-  /** Hosts without steps that must stay as they were read while the plan is carried out: they are locked too. */
+  /** Hosts that have no steps but must not change while the plan runs. They are locked too. */
   reliesOn?(plan: Plan, context: C): readonly string[];
   emit: Emit;
   stop: AbortSignal;
   explain?: Explain;
 }
 
-/** `done`: how many steps. It keeps nothing of the plan, which grows with the hosts: a verb may have several runs. */
+/** `done` is the number of steps. The plan is not retained, because it grows with the hosts and a command may have several runs. */
 export type Finish = { kind: 'unchanged' } | { kind: 'declined' } | { kind: 'changed'; hosts: readonly string[]; done: number };
 
-/** What two runs of one verb come to, one after the other. */
+/** Combines the results of two consecutive runs of one command. */
 export function together(first: Finish, second: Finish): Finish {
   if (first.kind !== 'changed' || second.kind === 'declined') return second;
   if (second.kind === 'unchanged') return first;
@@ -81,7 +81,7 @@ export async function runPipeline<C, By>(pipeline: Pipeline<C, By>): Promise<Fin
       const reliedOn = pipeline.reliesOn?.(plan, gathered.context) ?? [];
       outcome = await execute(plan, {
         run: pipeline.lock.run,
-        // A connection of its own would work without the lock that went with the other.
+        // Do not reconnect: the lock was lost with the old connection, so a new one would work without it.
         runner: async (host) => {
           const lost = locks.get(host)?.lost();
           if (lost !== undefined) throw lost;
@@ -109,7 +109,7 @@ export async function runPipeline<C, By>(pipeline: Pipeline<C, By>): Promise<Fin
   return ended(pipeline, gathered, plan);
 }
 
-/** Hosts that another run is changing look broken: what is refused then is refused for that run. */
+/** Hosts that another run is changing look broken, so a refusal is reported as LOCKED if another run holds a lock. */
 async function firstPlan<C, By>(pipeline: Pipeline<C, By>): Promise<{ gathered: Gathered<C>; plan: Plan }> {
   let gathered: Gathered<C> | undefined;
   try {
@@ -137,7 +137,7 @@ export async function preparePlan<C, By>(
   return { gathered, plan };
 }
 
-/** All or none: a lock that cannot be had releases the others. */
+/** Takes all locks or none: if one cannot be taken, the others are released. */
 async function takeLocks(
   hosts: readonly string[],
   { runner, lock, emit, stop }: Pick<Pipeline<never, never>, 'runner' | 'lock' | 'emit' | 'stop'>,
@@ -157,7 +157,7 @@ async function takeLocks(
   throw gatherErrors(refused, 'the locks could not be taken');
 }
 
-/** After all steps of that plan, which may be none. */
+/** Records and verifies the result after all steps of the plan, which may be empty. */
 async function ended<C, By>({ playbook, by, gather, record }: Pipeline<C, By>, gathered: Gathered<C>, { steps }: Plan): Promise<Finish> {
   await record?.(gathered);
   const { context } = gathered;
@@ -166,7 +166,7 @@ async function ended<C, By>({ playbook, by, gather, record }: Pipeline<C, By>, g
   return steps.length === 0 ? { kind: 'unchanged' } : { kind: 'changed', hosts: hostsOf({ steps }), done: steps.length };
 }
 
-/** Throws PLAN_OUTDATED (refused) when a plan concerns other hosts than those that are locked. */
+/** Throws PLAN_OUTDATED (refused) when a plan involves hosts that are not locked. */
 function refuseUnlocked(hosts: readonly string[], locks: ReadonlyMap<string, HostLock>): void {
   const others = hosts.filter((host) => !locks.has(host));
   if (others.length === 0) return;
@@ -177,7 +177,7 @@ function refuseUnlocked(hosts: readonly string[], locks: ReadonlyMap<string, Hos
   });
 }
 
-/** Of hosts that rely on each other one can be spared only while the others are there. Throws LOCK_LOST (failed). */
+/** Among hosts that rely on each other, one may be restarted only while the others are up. Throws LOCK_LOST (failed) otherwise. */
 function refuseWithoutOthers(host: string, reliedOn: readonly string[], locks: ReadonlyMap<string, HostLock>): void {
   const gone = reliedOn.includes(host) ? reliedOn.find((other) => locks.get(other)?.lost() !== undefined) : undefined;
   if (gone === undefined) return;

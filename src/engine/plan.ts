@@ -4,21 +4,21 @@ import { bug } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
 import { once } from '../base/once.ts';
 import { reasonFor } from './actions/index.ts';
-import { refuseCircles } from './order.ts';
+import { assertAcyclic } from './order.ts';
 import type { Phase, Work } from './phase.ts';
 import { emptyState, type HostState } from './state.ts';
 import { OPERATOR, type Desired, type Step, type StepId } from './step.ts';
 
 /** What will happen, as data: the same list is printed, confirmed, saved and run. */
 export interface Plan {
-  /** sha256 over the steps: equal plans have equal digests. Computed when it is first read: the steps for hundreds of hosts are tens of megabytes. */
+  /** sha256 of the steps. Computed on first use, because the steps for hundreds of hosts take tens of megabytes. */
   digest: string;
-  /** Those that have steps, in order. */
+  /** The phases that have steps, in order. */
   phases: readonly Pick<Phase<never>, 'id' | 'title'>[];
   steps: readonly Step[];
 }
 
-/** What a phase wants, and why it is not so. */
+/** A desired state that does not hold yet, and the reason. */
 interface Due {
   desired: Desired;
   phase: string;
@@ -26,9 +26,9 @@ interface Due {
 }
 
 /**
- * Asks every phase of a playbook what it wants, and keeps what is not so yet. Pure: the same context gives the same plan.
- * A need on something that is not planned is met, and what that would have waited for is needed instead: order between planned steps does not depend on
- * what lies between them. A need that no phase wants is a bug.
+ * Collects the desired state from every phase and keeps what differs from the hosts. Pure: the same context gives the same plan.
+ * A dependency on an unplanned step is replaced by that step's own dependencies, so the order of planned steps does not depend on which
+ * steps between them are planned. A need that no phase declares is a bug.
  */
 export function makePlan<C>({ phases, skip = [], only }: Work<C>, context: C, states: Readonly<Record<string, HostState>>): Plan {
   const wanted = phases.flatMap((phase) => phase.plan(context).map((desired) => ({ phase: phase.id, desired })));
@@ -36,12 +36,13 @@ export function makePlan<C>({ phases, skip = [], only }: Work<C>, context: C, st
   const open = wanted.filter(({ phase }) => !skip.includes(phase));
   const due = new Map<StepId, Due>();
   for (const { phase, desired } of open) {
-    const reason =
-      reasonFor(desired.action, desired.host === OPERATOR ? emptyState : (states[desired.host] ?? emptyState)) ?? desired.found;
+    const differs = reasonFor(desired.action, desired.host === OPERATOR ? emptyState : (states[desired.host] ?? emptyState));
+    // For a local task, only its phase knows the specific reason.
+    const reason = desired.action.kind === 'local' ? (desired.found ?? differs) : (differs ?? desired.found);
     if (reason !== undefined) due.set(desired.id, { desired, phase, reason });
   }
   const wants = only?.(context);
-  if (wants) for (const id of leftOut(due, wants)) due.delete(id);
+  if (wants) for (const id of excludedSteps(due, wants)) due.delete(id);
   for (const { phase, desired } of open) {
     const cause = desired.triggeredBy?.find((id) => due.has(id));
     if (cause === undefined || due.has(desired.id) || wants?.(desired) === false) continue;
@@ -52,12 +53,12 @@ export function makePlan<C>({ phases, skip = [], only }: Work<C>, context: C, st
   for (const [id, desired] of all) if (due.has(id) && accompanied(desired)) planned.set(id, due.get(id)!);
   const needed = needsAmong(planned, all);
   const steps = changesTogether([...planned.values()].map((one) => stepOf(one, needed(one.desired))));
-  refuseCircles(steps);
+  assertAcyclic(steps);
   const busy = phases.filter((phase) => steps.some((step) => step.phase === phase.id)).map(({ id, title }) => ({ id, title }));
   return planOf(busy, steps);
 }
 
-/** Apart from `makePlan`: a getter made there would keep all that was wanted and weighed for as long as the plan lives. */
+/** Separate from `makePlan`, where the getter's closure would retain all intermediate data for the lifetime of the plan. */
 const planOf = (phases: Plan['phases'], steps: Plan['steps']): Plan => ({
   get digest() {
     return digestOfSteps(steps);
@@ -66,7 +67,7 @@ const planOf = (phases: Plan['phases'], steps: Plan['steps']): Plan => ({
   steps,
 });
 
-/** Throws BUG when two steps have one name, or a step needs what no phase wants. */
+/** Throws BUG when two steps have the same id, or a step needs one that no phase declares. */
 function byId(wanted: readonly Desired[]): Map<StepId, Desired> {
   const known = new Map<StepId, Desired>();
   for (const desired of wanted) {
@@ -99,9 +100,9 @@ function needsAmong(planned: ReadonlyMap<StepId, Due>, wanted: ReadonlyMap<StepI
 }
 
 /**
- * The steps of a change stand together, where the first of them stood, and what it replaces comes before what it restarts: whoever restarts a thing
- * meanwhile finds what belongs together, and nothing is restarted twice. The first waits for what any of them needs: nothing is replaced before all of
- * it can be.
+ * Groups the steps of each change at the position of its first step, with replacements before restarts. A restart in the meantime then
+ * finds consistent files, and nothing is restarted twice. The first step takes the needs of all of them, so nothing is replaced until the
+ * whole change can run.
  */
 function changesTogether(steps: readonly Step[]): Step[] {
   const changes = groupBy(steps, ({ change }) => change);
@@ -118,8 +119,8 @@ function changesTogether(steps: readonly Step[]): Step[] {
 
 const replaces = ({ action }: Step): boolean => !['unit', 'script', 'wait'].includes(action.kind);
 
-/** The steps that a playbook leaves alone: those on hosts that it does not want, and what the operator would only do for them. */
-function leftOut(due: ReadonlyMap<StepId, Due>, wants: (desired: Desired) => boolean): StepId[] {
+/** The steps that the playbook's filter excludes: the host steps that it rejects, and the local steps that only those need. */
+function excludedSteps(due: ReadonlyMap<StepId, Due>, wants: (desired: Desired) => boolean): StepId[] {
   const kept = new Set<StepId>();
   const keep = (desired: Desired): void => {
     if (kept.has(desired.id)) return;
@@ -134,7 +135,7 @@ function leftOut(due: ReadonlyMap<StepId, Due>, wants: (desired: Desired) => boo
   return [...due.keys()].filter((id) => !kept.has(id));
 }
 
-/** Without what has only decided whether it is planned. */
+/** Builds a step, dropping the fields that only decide whether it is planned. */
 function stepOf({ desired, phase, reason }: Due, needs: readonly StepId[]): Step {
   const { after: _, found: __, triggeredBy: ___, drift: ____, onlyIfAny, ...step } = desired;
   return Object.assign(step, { phase, reason, lane: desired.lane ?? 'main', needs }, onlyIfAny && { accompanies: true as const });
@@ -143,7 +144,7 @@ function stepOf({ desired, phase, reason }: Due, needs: readonly StepId[]): Step
 /** sha256 of its JSON. */
 export const digestOf = (value: unknown): string => sha256Of(JSON.stringify(value));
 
-/** The same of a plan's steps, one after the other: their JSON has every script once for each host. */
+/** `digestOf` for a plan's steps, hashed one at a time because their JSON repeats every script for each host. */
 export const digestOfSteps = once((steps: readonly object[]): string => {
   const hash = createHash('sha256').update('[');
   steps.forEach((step, i) => hash.update(`${i === 0 ? '' : ','}${JSON.stringify(step)}`));
@@ -151,15 +152,15 @@ export const digestOfSteps = once((steps: readonly object[]): string => {
 });
 
 /**
- * Digest of what a step wants, as a host remembers it. What is referred to changes through verbs of its own, and its bytes are not known before
- * they are made; so only that it is wanted counts. How it is brought about does not.
+ * The digest of a step's desired state, as recorded on the host. Referenced content counts only by its reference, because separate commands
+ * rotate it and its bytes are unknown until generated. Fields that only affect how the step is applied are ignored.
  */
 export function wantedDigest({ action, wanted }: { action: Desired['action']; wanted?: string | undefined }): string {
-  return wanted ?? digestOfWish(lasting(action));
+  return wanted ?? shortDigestOf(lasting(action));
 }
 
-/** 16 hexadecimal digits, as `wanted` of a step has them. */
-export const digestOfWish = (wish: unknown): string => digestOf(wish).slice(0, 16);
+/** Returns 16 hex digits, the format of a step's `wanted`. */
+export const shortDigestOf = (wish: unknown): string => digestOf(wish).slice(0, 16);
 
 function lasting(action: Desired['action']): unknown {
   switch (action.kind) {

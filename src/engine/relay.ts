@@ -3,16 +3,16 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 import type { Runner, Session } from '../remote/runner.ts';
-import type { Delivery } from './actions/artefact.ts';
+import type { Delivery } from './actions/artifact.ts';
 import { piecesOf } from './archives.ts';
 import { HEARING, HEARTBEAT_MS } from './heartbeat.ts';
 import { GIVING, OPT } from './state.ts';
 
-/** How a host gives others what it was sent. */
-export interface GiverIdentity {
-  /** Where the others reach it. */
+/** What a host needs to serve its archives to other hosts. */
+export interface RelayIdentity {
+  /** The address that other hosts connect to. */
   address: string;
-  /** Networks of those whom its firewall is to let in meanwhile. */
+  /** The source networks that its firewall allows while it serves. */
   from: readonly string[];
   certificatePem: string;
   keyPem: string;
@@ -20,47 +20,47 @@ export interface GiverIdentity {
 
 /** What a run needs for its hosts to pass archives on to each other. */
 export interface Sharing {
-  /** Whoever vouches for givers. */
-  authorityPem: string;
-  identity(host: string): Promise<GiverIdentity>;
-  /** Whether the link from here is slower than those between hosts; default: it is measured. */
+  /** The CA certificate that signs the certificates of serving hosts. */
+  caPem: string;
+  identity(host: string): Promise<RelayIdentity>;
+  /** Whether the operator's link is slower than the links between hosts. Measured by default. */
   isSlow?: boolean;
 }
 
-/** How long a host may take to begin giving, and to clean up after it. */
+/** How long a host may take to start serving, and to clean up afterwards. */
 const OPENING_MS = 20_000;
 
-/** How long hosts wait for another one that takes no more of the archive that it is sent: nobody may keep all others waiting. */
-const PATIENCE_MS = 300_000;
+/** How long hosts wait for a stalled upload to another host, so that one host cannot block all others. */
+const STALLED_TRANSFER_MS = 300_000;
 
-/** How long a host waits for the next bytes of a giver, who may serve up to seven others first. */
+/** How long a host waits for more data from a serving host, which may serve up to seven others first. */
 const STALLED_SECONDS = 90;
 
-/** Archives that a host could not take from another one, after which it does not ask him again. */
+/** After this many failed downloads from one peer, a host stops using that peer. */
 const MOST_FAILURES = 2;
 
-/** Givers that have failed a host, after which it asks nobody; and hosts that a giver has failed, after which nobody asks him. */
+/** A host stops using peers after this many have failed it, and a peer is no longer used after it has failed this many hosts. */
 const MOST_PEERS = 3;
 
-/** A link is slow when it does not take so many bytes within so many milliseconds: buffers on the way swallow some of them. */
+/** A link is slow if sending this many bytes takes longer than this. The size allows for buffers along the path. */
 const measured = { bytes: 16 << 20, ms: 500 };
 
-/** The functions by which a host takes an archive: the next bytes of its input, or what it is told by whom others vouch for. */
-export const obtaining = (authorityPem: string | undefined): Shell =>
-  authorityPem === undefined
+/** Shell functions that obtain an archive: from standard input or, given a CA, from the peer that the input names. */
+export const obtaining = (caPem: string | undefined): Shell =>
+  caPem === undefined
     ? 's_obtain() { s_read "$3" >"$4"; }\ns_share() { :; }\n'
-    : scriptOf('engine/obtain', { AUTHORITY: authorityPem, GIVING, STALLED: STALLED_SECONDS });
+    : scriptOf('engine/obtain', { AUTHORITY: caPem, GIVING, STALLED: STALLED_SECONDS });
 
-/** Gives archives until its input ends. Prints `giving PORT`. */
-const givingScript = ({ certificatePem, keyPem, from }: GiverIdentity): Shell =>
+/** Serves archives until its input ends. Prints `giving PORT`. */
+const givingScript = ({ certificatePem, keyPem, from }: RelayIdentity): Shell =>
   HEARING + scriptOf('engine/give', { CERTIFICATE: certificatePem, KEY: keyPem, FROM: from, GIVING, OPT });
 
-/** Of the link from here, by what the first host is sent that wants something. */
+/** A measurement of the operator's link, taken on the upload to the first host that requests an archive. */
 interface Measurement {
   host: string;
   over: Promise<void>;
   count(bytes: number): void;
-  /** Undefined: nothing has shown, and the next host is measured by. */
+  /** Undefined means inconclusive: the upload to the next host is measured instead. */
   end(isSlow: boolean | undefined): void;
 }
 
@@ -71,7 +71,7 @@ interface Giver {
 
 interface Transfer {
   host: string;
-  /** False: it has stood still for too long. */
+  /** Resolves to false when the transfer has stalled for too long. */
   isOver: Promise<boolean>;
   moved(): void;
   end(): void;
@@ -79,39 +79,40 @@ interface Transfer {
 
 interface Conversation {
   stdin: Writable;
-  /** Is told of each piece. */
+  /** Called with the size of each chunk. */
   onSent(bytes: number): void;
 }
 
 export interface Relay {
-  /** Answers a host that wants an archive: with its bytes, or with a host that has it. Resolves when all of it was written. */
+  /** Replies to a request for an archive with its bytes, or with the address of a peer that has it. Resolves when the reply is written. */
   supply(host: string, delivery: Delivery & { path: string }, conversation: Conversation): Promise<void>;
-  /** The host has an archive that it wanted, and its digest is right. Returns how many bytes of it were given by others. */
+  /** Notes that the host has received and verified an archive. Returns the number of bytes that came from peers. */
   arrived(host: string, delivery: Pick<Delivery, 'sha256' | 'size'>): number;
-  /** The host takes nothing more for now. */
+  /** Notes that the host's delivery script has ended. */
   ended(host: string, how: { hasFailed: boolean }): void;
-  /** Nobody gives any more, and nothing of it is left. */
+  /** Stops serving on all hosts and cleans up. */
   close(): Promise<void>;
 }
 
 /**
- * Brings archives to many hosts over a link that is slower than the ways between them: each goes over it once. Whoever was sent one gives it to the others, who
- * wait for that; who cannot reach him is sent it too. Where the link is fast, everybody is.
+ * Distributes archives to many hosts when the operator's link is slower than the links between them. Each archive is uploaded once, and the
+ * other hosts wait and download it from the host that received it. A host that cannot reach that peer gets its own upload. On a fast link,
+ * every host does.
  */
 export function createRelay({ identity, isSlow: known }: Sharing, runner: (host: string) => Promise<Runner>): Relay {
   let isSlow = known;
   const givers = new Map<string, Promise<Giver | undefined>>();
   const sessions: Session[] = [];
-  /** By digest: hosts that have it and give. */
+  /** By digest: the hosts that have the archive and serve it. */
   const holders = new Map<string, Set<string>>();
-  /** By digest: the host that is being sent it. */
+  /** By digest: the upload in progress. */
   const receiving = new Map<string, Transfer>();
-  /** What a host was told last: when it asks for the same again, that was no good. */
-  const told = new Map<string, { sha256: string; giver: string }>();
+  /** The peer that each host was last directed to. A repeated request for the same archive means that the peer failed. */
+  const lastSource = new Map<string, { sha256: string; giver: string }>();
   const { fail, isUseless } = failures();
-  /** What was sent to whom: nobody is sent the same twice. */
+  /** Uploads by host and digest: no host is sent the same archive twice. */
   const sent = new Set<string>();
-  /** Hosts whose script has ended since they last asked: nobody is to wait for one of them. */
+  /** Hosts whose script has ended since their last request. Other hosts must not wait for them. */
   const gone = new Set<string>();
   let measuring: Measurement | undefined;
 
@@ -121,7 +122,7 @@ export function createRelay({ identity, isSlow: known }: Sharing, runner: (host:
         isSlow = verdict;
         measuring = undefined;
       });
-      // It would wait for itself.
+      // The measured host must not wait for its own measurement.
       if (measuring.host === host) return false;
       await measuring.over;
     }
@@ -148,7 +149,7 @@ export function createRelay({ identity, isSlow: known }: Sharing, runner: (host:
       });
       return port === undefined ? undefined : { address: own.address, port };
     } catch {
-      // Then it gives nothing, and the others are sent everything.
+      // This host does not serve, and the others get direct uploads.
       return undefined;
     }
   };
@@ -162,9 +163,9 @@ export function createRelay({ identity, isSlow: known }: Sharing, runner: (host:
     return undefined;
   };
 
-  /** Who has it; undefined: the host is to be sent it, and noted as whom the others wait for. */
+  /** Finds a peer that has the archive. Undefined means that the host gets an upload, which other hosts then wait for. */
   const find = async (host: string, sha256: string): Promise<(Giver & { host: string }) | undefined> => {
-    const before = told.get(host);
+    const before = lastSource.get(host);
     if (before?.sha256 === sha256) fail(host, before.giver, sha256);
     if (await isFast(host)) return undefined;
     for (;;) {
@@ -174,7 +175,7 @@ export function createRelay({ identity, isSlow: known }: Sharing, runner: (host:
       if (other === undefined || other.host === host || isUseless(host, other.host, sha256)) break;
       if (await other.isOver) continue;
       fail(host, other.host, sha256);
-      // The first of those who waited is sent it in his place.
+      // The first waiting host gets the upload instead.
       if (receiving.get(sha256) === other) over(sha256);
     }
     if (gone.has(host)) return undefined;
@@ -196,7 +197,7 @@ export function createRelay({ identity, isSlow: known }: Sharing, runner: (host:
       const giver = await find(host, sha256).finally(() => clearInterval(beat));
       if (stdin.destroyed) return;
       if (giver) {
-        told.set(host, { sha256, giver: giver.host });
+        lastSource.set(host, { sha256, giver: giver.host });
         return void stdin.write(`${giver.address} ${giver.port}\n`);
       }
       if (sent.has(`${host} ${sha256}`)) return void stdin.end();
@@ -219,7 +220,7 @@ export function createRelay({ identity, isSlow: known }: Sharing, runner: (host:
     ended(host, { hasFailed }) {
       gone.add(host);
       for (const [sha256, other] of receiving) if (other.host === host) over(sha256);
-      // Unless it failed, all that it wanted was less than what tells a fast link.
+      // Unless the host failed, it needed fewer bytes than the measurement takes, so the link counts as fast.
       if (measuring?.host === host) measuring.end(hasFailed ? undefined : false);
     },
     async close() {
@@ -253,7 +254,10 @@ interface Failures {
   isUseless: (host: string, giver: string, sha256: string) => boolean;
 }
 
-/** Who was of no use to whom. One archive may fail on a busy host; behind a firewall all do, with every giver, and each attempt costs seconds. */
+/**
+ * Tracks failed downloads between hosts. A single archive may fail on a busy host, but behind a firewall every download from every peer
+ * fails, and each attempt costs seconds.
+ */
 function failures(): Failures {
   const [archives, givers, takers] = [new Map<string, Set<string>>(), new Map<string, Set<string>>(), new Map<string, Set<string>>()];
   const add = (sets: typeof archives, key: string, one: string): unknown => sets.set(key, (sets.get(key) ?? new Set()).add(one));
@@ -274,7 +278,7 @@ function failures(): Failures {
 function transferTo(host: string): Transfer {
   let settle!: (isOver: boolean) => void;
   const isOver = new Promise<boolean>((resolve) => (settle = resolve));
-  const patience = setTimeout(() => settle(false), PATIENCE_MS).unref();
+  const patience = setTimeout(() => settle(false), STALLED_TRANSFER_MS).unref();
   return {
     host,
     isOver,
@@ -286,7 +290,7 @@ function transferTo(host: string): Transfer {
   };
 }
 
-/** Until it takes more, or nobody reads it any longer. */
+/** Resolves when the stream drains or closes. */
 function drained(stream: Writable): Promise<void> {
   return new Promise((resolve) => {
     const go = (): void => {

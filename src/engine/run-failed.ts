@@ -3,23 +3,23 @@ import { quote } from '../base/quote.ts';
 import { count } from '../base/words.ts';
 import type { Failure, Outcome, Unfinished } from './execute.ts';
 import { OPT } from './state.ts';
-import type { Action } from './step.ts';
+import { OPERATOR, type Action } from './step.ts';
 
-/** What of a failed step's output is worth showing, what it points to, and the code of what it is, where it is known. */
+/** Extracts the relevant part of a failed step's output, with a hint and an error code if the cause is recognized. */
 export type Explain = (evidence: string) => { evidence: string; hint?: string; code?: string };
 
-/** The system's words; GNU tar's for a write that only the beginning of found room, and apt's before it fetches: those do not give the system's reason. */
+/** Messages for a full disk: the system's, and those of GNU tar (a partial write) and apt (before downloading), which omit the system's. */
 const FULL = /no space left on device|disk quota exceeded|wrote only \d+ of \d+ bytes|don't have enough free space/i;
 
-/** The system's words to root about immutable files and read-only file systems. */
+/** The errors that root gets for immutable files and read-only file systems. */
 const PROTECTED = /operation not permitted|read-only file system/i;
 
-/** One error for each cause: a connection that breaks, or a disk that is full, ends several lanes of a host at the same time. */
+/** Reports one error per cause: a lost connection or a full disk fails several lanes of a host at once. */
 export function runFailed(outcome: Outcome, explain: Explain = (evidence) => ({ evidence })): SlipwayError {
   const causes = new Map<string, { error: SlipwayError; failures: Failure[] }>();
   for (const failure of outcome.failures) {
     const error = errorOf(failure, explain);
-    const own = !isSlipwayError(failure.cause) && !['DISK_FULL', 'PATH_PROTECTED'].includes(error.code);
+    const own = isOfItsStep(failure) && !['DISK_FULL', 'PATH_PROTECTED'].includes(error.code);
     const key = own ? failure.step.id : `${failure.step.host} ${error.code}`;
     const known = causes.get(key);
     if (known) known.failures.push(failure);
@@ -43,7 +43,13 @@ export function runFailed(outcome: Outcome, explain: Explain = (evidence) => ({ 
   );
 }
 
-/** Several lanes of the host may have been in the middle of something: nobody knows what became of it. */
+/**
+ * Unlike a lost connection, the failure of a script or an API task is not shared with other steps: two drains fail for their own reasons.
+ */
+const isOfItsStep = ({ step, cause }: Failure): boolean =>
+  !isSlipwayError(cause) || (step.action.kind === 'local' && step.host !== OPERATOR && cause.category === 'failed');
+
+/** Names the steps that were running, possibly in several lanes, when the connection was lost. Their outcome is unknown. */
 function connectionLostIn(error: SlipwayError, failures: readonly Failure[]): SlipwayError {
   const words = (some: readonly Failure[]): string => some.map(({ step }) => step.summary).join('; ');
   const begun = failures.filter((failure) => failure.begun);
@@ -65,7 +71,7 @@ function stepsUnfinished(unfinished: readonly Unfinished[]): SlipwayError {
   );
 }
 
-const PUT_BACK = {
+const ROLLBACK_RESULTS = {
   untouched: 'the written files were rolled back, and nothing was restarted',
   serving: 'the change was rolled back, and the component is healthy again',
   broken: 'the change was rolled back, but the component is still unhealthy',
@@ -78,7 +84,7 @@ const PUT_BACK = {
 
 function errorOf({ step, message: said, evidence, putBack, cause }: Failure, explain: Explain): SlipwayError {
   const explained = explain(evidence);
-  const message = putBack === undefined ? said : `${said}; ${PUT_BACK[putBack]}`;
+  const message = putBack === undefined ? said : `${said}; ${ROLLBACK_RESULTS[putBack]}`;
   const where = { host: step.host, phase: step.phase, step: step.id };
   const full = evidence.split('\n').filter((line) => FULL.test(line));
   if (full.length > 0) {
@@ -106,7 +112,7 @@ function errorOf({ step, message: said, evidence, putBack, cause }: Failure, exp
   return new SlipwayError(message, { code, category: 'failed', where, evidence: explained.evidence, hint, cause });
 }
 
-/** What a line names, or what the step writes. */
+/** The path that the error lines name, or else the path that the step writes. */
 function placeOf(action: Action, lines: readonly string[]): string | undefined {
   const words = lines.map((line) => line.slice(0, line.search(FULL))).join('\n');
   const named = [...words.matchAll(/(?:^|[\s"'`:=(])(\/[\w.+@-]+(?:\/[\w.+@-]+)*)/g)].at(-1)?.[1];

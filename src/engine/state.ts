@@ -1,7 +1,7 @@
 import { quote, type Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 
-/** What of a host the engine compares a plan with. Read in one script together with the facts. */
+/** The state of a host that the engine compares with the desired state. Read by the same script as the facts. */
 export interface HostState {
   files: Readonly<Record<string, FileState>>;
   directories: Readonly<Record<string, { mode: string; owner: string }>>;
@@ -9,13 +9,13 @@ export interface HostState {
   units: Readonly<Record<string, UnitState>>;
   users: readonly string[];
   sysctls: Readonly<Record<string, string>>;
-  /** Commands that exist, as far as the facts asked. */
+  /** The commands that exist, among those that the facts script checks. */
   commands: readonly string[];
   /** `NAME/VERSION` to content digest, for complete and unchanged deliveries only. */
-  artefacts: Readonly<Record<string, string>>;
+  artifacts: Readonly<Record<string, string>>;
   /**
-   * What was done here by earlier runs: step id to digest of what was wanted. Whoever looks later can tell what somebody changed behind our back
-   * (drift) from what the cluster file wants otherwise since (pending changes).
+   * What earlier runs applied: the digest of the desired state, by step id. It distinguishes changes made outside Slipway (drift) from
+   * later edits of the cluster file (pending changes).
    */
   recorded: Readonly<Record<string, string>>;
   /** Output of the probes that were asked for, trimmed and without empty lines. */
@@ -33,44 +33,44 @@ export interface UnitState {
   masked?: boolean;
   enabled: boolean;
   active: string;
-  /** systemd is about to start it, or waits for what it needs: after a boot for instance. */
+  /** systemd is starting the unit or waiting for its dependencies, for instance after a boot. */
   starting?: boolean;
   needsReload: boolean;
-  /** The unit file that systemd has read; /lib is told as /usr/lib. */
+  /** The unit file that systemd has loaded. /lib is reported as /usr/lib. */
   path?: string | undefined;
   restarts: number;
   /** SLIPWAY_INPUTS of the running process. */
   digest: string | undefined;
-  /** That process runs a program of ours whose file was replaced or deleted since. */
+  /** The process runs a Slipway-managed binary that has since been replaced or deleted. */
   replaced?: true;
 }
 
-/** Whether a unit runs, as every look at one tells it. */
+/** The fields that every query of a unit returns. */
 export type UnitActivity = Pick<UnitState, 'loaded' | 'active' | 'starting' | 'restarts'>;
 
 const DOWN = ['inactive', 'failed'];
 
-/** Whether the unit runs. It goes on doing so when it is masked, or its file is gone. */
+/** Whether the unit is running. It keeps running when it is masked or its file is deleted. */
 export const isUp = (unit: UnitActivity | undefined): boolean => unit?.active === 'active' || unit?.active === 'reloading';
 
-/** Whether the host has the unit. One that was masked, or whose file is gone, runs on and is needed as before. */
+/** Whether the host has the unit. A running unit counts even if it is masked or its file is deleted. */
 export const isPresent = (unit: UnitActivity | undefined): boolean => unit?.loaded === true || isUp(unit);
 
-/** A unit is enabled with its first start. That systemd has loaded it says less: a run may have been interrupted when it had written the file. */
+/** A unit is enabled when it is first started. Being loaded proves less: a run may have been interrupted after writing the file. */
 export const wasStarted = (unit: UnitState | undefined): boolean => unit?.enabled === true;
 
-/** Whether systemd knows the unit, and it neither runs nor is on its way up or down. */
+/** Whether the unit is loaded, and is neither running, starting nor stopping. */
 export const isDown = (unit: UnitActivity | undefined): boolean => unit?.loaded === true && DOWN.includes(unit.active);
 
-/** Whether the unit does not run and systemd is not about to start it, be it for lack of its file. */
+/** Whether the unit is stopped and systemd is not about to start it. Includes a unit whose file is missing. */
 export const staysDown = (unit: UnitActivity | undefined): boolean =>
   unit !== undefined && DOWN.includes(unit.active) && unit.starting !== true;
 
 /**
- * Reads what `systemctl show` prints of several units, `Id` among their properties.
+ * Parses `systemctl show` output for several units. The properties must include `Id`.
  *
- * @param more Reads what is wanted of a unit beside its activity.
- * @returns The units by their names.
+ * @param more Extracts additional fields from a unit's properties.
+ * @returns The units by name.
  */
 export function readUnits<T>(text: string, more: (properties: Readonly<Record<string, string>>) => T): Record<string, UnitActivity & T> {
   const units: Record<string, UnitActivity & T> = {};
@@ -91,50 +91,51 @@ export function readUnits<T>(text: string, more: (properties: Readonly<Record<st
 }
 
 export interface InspectRequest {
-  /** Directories and files whose contents we own: listed and hashed. */
+  /** Directories and files whose contents Slipway manages. They are listed and hashed. */
   roots: readonly string[];
-  /** Directories that are looked at, but not into. */
+  /** Directories that are inspected without their contents. */
   directories: readonly string[];
   units: readonly string[];
   users: readonly string[];
   sysctls: readonly string[];
-  /** Shell text by name; its output is the probe's value. These look at files and at systemd, and are run one after the other, behind state.sh. */
+  /** Shell text by name; its output is the probe's value. Probes inspect files and systemd, and run sequentially after state.sh. */
   probes: Readonly<Record<string, Shell>>;
-  /** The same for what asks servers, which may be gone: they run side by side with all else. */
+  /** Probes that query servers, which may be down. They run in parallel with everything else. */
   questions: Readonly<Record<string, Shell>>;
 }
 
-/** What starts at boot. systemd's own UnitFileState may be from before our links, which it is not told of. */
+/** The links to units that start at boot. systemd's UnitFileState can be stale, because Slipway creates links without notifying it. */
 export const WANTS = '/etc/systemd/system/multi-user.target.wants';
 
-/** Where deliveries live on a host. */
+/** Where delivered artifacts are stored on a host. */
 export const OPT = '/opt/slipway';
-/** Where the files of one artefact are on a host; delivery.sh puts them there. */
+/** Where the files of one artifact are on a host; delivery.sh puts them there. */
 export const deliveredAt = ({ name, version }: { name: string; version: string }): string => `${OPT}/${name}/${version}`;
-/** What has arrived but is not complete. */
+/** Where incomplete deliveries are stored. */
 export const INCOMING = `${OPT}/.incoming`;
-/** Where a host keeps what it gives to others, as long as the run wants it to: archives by their digests. */
+/** Where a host stores the archives that it serves to other hosts during a run, named by digest. */
 export const GIVING = `${OPT}/.giving`;
-/** Where we remember what we did to a host. */
+/** Where Slipway records what it did to a host. */
 export const VAR = '/var/lib/slipway';
-/** Where a change keeps what it replaces, until it ends. */
+/** Where a change saves the files that it replaces, until it ends. */
 export const KEPT = `${VAR}/change`;
-/** What was done, a line for each step: digest and id. The last one of an id counts. */
+/** The record of applied steps, one `DIGEST ID` line each. The last line for an id wins. */
 export const RECORD = `${VAR}/wanted`;
-/** In the place of a digest: the step was done for the first time and put back, or was undone. */
+/** A placeholder digest for a step that was rolled back after its first run, or was undone. */
 export const NEVER = '0'.repeat(16);
-/** Where what holds only until the next boot lives: locks, digests of oneshot units. */
+/** State that lasts only until the next boot: locks, and the digests of oneshot units. */
 export const RUN = '/run/slipway';
 
-/** The shell function `s_runs_program PID`, for who reads the main process of a unit. */
+/** Defines the shell function `s_runs_program PID`, for scripts that inspect a unit's main process. */
 export const runsProgram = (): Shell => scriptOf('engine/program');
 
 const probing = ([name, text]: [string, Shell]): Shell => `s_probe() { ${text}\n}\ns_print_probe ${quote(name)}`;
 
 /**
- * Shell text that prints a host's state as sections of lines, after what `before` prints. It does not exit, read standard input or change anything.
- * Its parts run side by side: each prints its own lines, and then, from a pipe, those of the next. A question prints none before it has them all, so that it
- * is not held up by who prints before it.
+ * Shell text that prints a host's state in sections, after the output of `before`. It does not exit, read standard input or change
+ * anything.
+ * Its parts run in parallel as a pipeline: each prints its own lines and then copies those of the next. A question buffers its output until
+ * it is complete, so that earlier parts do not block it.
  */
 export function inspectScript(request: InspectRequest, before: Shell = ''): string {
   const questions = Object.entries(request.questions).map(probing);
@@ -149,15 +150,15 @@ export function inspectScript(request: InspectRequest, before: Shell = ''): stri
     OPT,
     RECORD,
   });
-  const looks = [before, `${runsProgram()}${state}\n${probes.join('\n')}`]
+  const inspections = [before, `${runsProgram()}${state}\n${probes.join('\n')}`]
     .filter((text) => text !== '')
     .map((text) => `(\n${text}\n) </dev/null`);
-  const [last, ...earlier] = [...looks, ...questions].toReversed();
+  const [last, ...earlier] = [...inspections, ...questions].toReversed();
   const pipeline: Shell = [`{ ${last}\n}`, ...earlier.map((text) => `{ ${text}\ncat; }`)].join(' |\n');
   return `${scriptOf('engine/probe')}${pipeline}\necho '@end'\n`;
 }
 
-/** The inverse of inspectScript: takes the lines it printed, and the commands that the facts found. */
+/** Parses the output of inspectScript. `commands` are those that the facts script found. */
 export function parseState(output: string, commands: readonly string[]): HostState {
   const sections = split(output);
   const section = (name: string): string[] => sections.get(name) ?? [];
@@ -197,7 +198,7 @@ export function parseState(output: string, commands: readonly string[]): HostSta
     ),
     commands,
     recorded: readRecord(section('record')),
-    artefacts: readArtefacts(section('opt'), section('manifest')),
+    artifacts: readArtifacts(section('opt'), section('manifest')),
     probes: Object.fromEntries(
       [...sections]
         .filter(([name]) => name.startsWith('probe '))
@@ -220,7 +221,7 @@ export const emptyState: HostState = {
   users: [],
   sysctls: {},
   commands: [],
-  artefacts: {},
+  artifacts: {},
   recorded: {},
   probes: {},
 };
@@ -250,8 +251,10 @@ function readDigests(lines: readonly string[]): Map<string, string> {
   return digests;
 }
 
-/** A manifest is `digest HEX` and, for each file, `SIZE MTIME NAME`: a file that changed since it was verified makes the delivery unknown. */
-function readArtefacts(present: readonly string[], manifests: readonly string[]): Record<string, string> {
+/**
+ * A manifest is `digest HEX` and, for each file, `SIZE MTIME NAME`: a file that changed since it was verified makes the delivery unknown.
+ */
+function readArtifacts(present: readonly string[], manifests: readonly string[]): Record<string, string> {
   const seen = new Set(present);
   const result: Record<string, string> = {};
   const broken = new Set<string>();

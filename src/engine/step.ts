@@ -4,7 +4,7 @@ import type { Shell } from '../base/quote.ts';
 export const OPERATOR = 'operator';
 
 declare const brand: unique symbol;
-/** What a step is called in a plan. Only `stepId` makes one: whoever needs a step asks the code that knows it, and spells nothing. */
+/** A step's id in a plan. Only `stepId` creates one: to depend on a step, get its id from the code that defines it. */
 export type StepId = string & { readonly [brand]: 'step' };
 
 /** `HOST/PHASE-OR-COMPONENT/SLUG`: unique in a plan, stable between runs. */
@@ -23,7 +23,7 @@ export interface DirectoryAction {
   mode: string;
   /** `user:group`. */
   owner: string;
-  /** Others fill it, with what is not ours to move: a link to a directory will do. */
+  /** The directory holds data that Slipway does not manage and must not move, so a symlink to a directory is accepted. */
   shared?: boolean;
 }
 
@@ -43,7 +43,7 @@ export interface LinkAction {
   kind: 'link';
   path: string;
   target: string;
-  /** Made only when nothing is there. */
+  /** Created only when the path does not exist. */
   once?: boolean;
 }
 
@@ -68,11 +68,11 @@ export interface PackageAction {
   install: Shell;
 }
 
-export interface ArtefactAction {
+export interface ArtifactAction {
   kind: 'artefact';
   name: string;
   version: string;
-  /** Content digest by the lock; missing before the first fetch. */
+  /** Content digest from the lock file; missing before the first fetch. */
   digest?: string | undefined;
 }
 
@@ -80,17 +80,17 @@ export interface UnitAction {
   kind: 'unit';
   /** Full name, e.g. `etcd.service`. */
   name: string;
-  /** Its unit file; systemd may still have another one of this name loaded, a package's. */
+  /** The path of the unit file. systemd may still have a package's unit of the same name loaded. */
   path: string;
-  /** Of everything the process was started from; the unit file carries it as SLIPWAY_INPUTS. */
+  /** Digest of all inputs of the process. The unit file carries it as SLIPWAY_INPUTS. */
   digest: string;
   /** `false`: enabled at boot, but started by something else (a timer's service). Default true. */
   running?: boolean;
-  /** Paths that its process creates by itself: recorded like those that we write, so that reset removes them. */
+  /** Paths that the process creates. They are recorded like those that Slipway writes, so that reset removes them. */
   creates?: readonly string[];
-  /** Units on the same host that cannot end well without it: where it is restarted, they are stopped before and started after. */
+  /** Units on the same host that cannot shut down cleanly without this one. They are stopped before its restart and started after. */
   clients?: readonly string[];
-  /** Files that had been edited when the running process read them: it is restarted although its digest is the wanted one. */
+  /** Files that had been edited when the running process read them. The unit is restarted even though its digest matches. */
   readEdited?: readonly string[];
 }
 
@@ -98,17 +98,17 @@ export interface ScriptAction {
   kind: 'script';
   script: Shell;
   /**
-   * The probe that tells whether it is done, and the lines that it prints then. Without it the step runs whenever it is planned. `stamp`: the first word
-   * of the lines that only record what it was done with, as a digest does: no reason names them.
+   * The probe that shows whether the step is done, and the lines that it then prints. Without it, the step runs whenever it is planned.
+   * `stamp` is the first word of lines that only record the inputs, such as a digest. These lines are omitted from the step's reason.
    */
   done?: { probe: string; lines: readonly string[]; stamp?: string };
   /** References whose bytes the script reads on its standard input, one after the other. */
   stdin?: readonly string[];
-  /** The hosts that it is done for together, its arguments ("$@"). It goes on without those on which something failed that it needs. */
+  /** The hosts that this step covers, passed as its arguments ("$@"). Hosts on which a prerequisite failed are dropped. */
   each?: readonly string[];
-  /** What it prints is worth reading while it runs: each line is shown once. */
+  /** Shows the script's output while it runs, each distinct line once. */
   progress?: boolean;
-  /** How long it may wait on purpose, beside what every script may take. */
+  /** How long the script may deliberately wait, in addition to the standard timeout. */
   timeoutSeconds?: number;
 }
 
@@ -121,24 +121,24 @@ export interface WaitAction {
   kind: 'wait';
   /** Shell text that succeeds when the condition holds; polled on the host every 100 ms. */
   condition: Shell;
-  /** In a change: shell text that is run before anything is replaced, to note below KEPT what the condition compares with. */
+  /** In a change: shell text that runs before anything is replaced, to record the condition's baseline under KEPT. */
   before?: Shell;
-  /** In a change that has failed: shell text that succeeds when what ran before could not run any more. Nothing is put back then. */
+  /** In a failed change: shell text that succeeds when the previous version can no longer run. The rollback is then skipped. */
   irreversible?: Shell;
-  /** Nor is anything put back where that would restart this unit while the condition holds. */
+  /** The rollback is also skipped if it would restart this unit while the condition holds. */
   indispensable?: Indispensable;
   timeoutSeconds: number;
-  /** The units whose logs explain a failure: of those that are not active, or that the condition names. */
+  /** Units whose logs explain a failure. Logs are shown for those that are not active or that the condition names. */
   units?: readonly string[];
-  /** A unit that ended so often meanwhile will not come up: the wait is over. Default: never. */
+  /** The wait fails early once a unit has restarted this many times. Default: no limit. */
   restarts?: number;
-  /** The condition does not hold while any of `units` is starting: the next look comes when those starts have ended. */
+  /** The condition cannot hold while any of `units` is starting, so the next check waits until they have started. */
   followsStarts?: true;
 }
 
 /**
- * Work on the operator's machine, carried out by the handler of that name. A step of another host than OPERATOR works through that host: it is locked,
- * ordered and recorded like a script there, but cannot be part of a change.
+ * Work on the operator's machine, done by the handler named `task`. If the step's host is not OPERATOR, the work goes through that host: it
+ * is locked, ordered and recorded like a script there, but cannot be part of a change.
  */
 export interface LocalAction {
   kind: 'local';
@@ -157,15 +157,15 @@ export type Action =
   | UserAction
   | SysctlAction
   | PackageAction
-  | ArtefactAction
+  | ArtifactAction
   | UnitAction
   | ScriptAction
   | WaitAction
   | LocalAction;
 
 /**
- * What a phase wants to be true. Order in the column holds within a host and lane; `needs` and `after` order everything else.
- * A lane of its own lets bytes and packages arrive while configuration is written.
+ * One item of a phase's desired state. List order applies within a host and lane; `needs` and `after` order everything else. Separate lanes
+ * let artifacts and packages arrive while configuration is written.
  */
 export interface Desired {
   id: StepId;
@@ -173,41 +173,45 @@ export interface Desired {
   /** What it does, in words that follow "will": `write /etc/etcd/etcd.env`. */
   summary: string;
   action: Action;
-  /** What must be done before. Some phase of the playbook wants each of these; whether they are due does not matter. */
+  /** Steps that must finish first. Some phase of the playbook must declare each of them, whether or not it is planned. */
   needs?: readonly StepId[];
-  /** The same of steps that not every playbook, limit or cluster has: where nobody wants them, nothing is waited for. */
+  /** Like `needs`, for steps that not every playbook, limit or cluster has. Those that no phase declares are ignored. */
   after?: readonly StepId[];
   lane?: Lane;
   /**
-   * The host that it is done for, when it runs on another one: its failure ends the work for that host, and the one that it runs on goes on.
-   * Such steps are in order among themselves only.
+   * The host that the step is for, when it runs on another one. A failure stops the work for that host, while the host that ran it
+   * continues. Such steps are ordered only among themselves.
    */
   concerns?: string;
   /** Planned only together with at least one of these steps, e.g. a wait after a restart. */
   onlyIfAny?: readonly StepId[];
   /**
-   * True: planned only because something that was so is not any more, never for a wish of the cluster file. False: always for such a wish, however often it
-   * was done before. Default: by the host's record.
+   * True: the step only ever repairs drift. False: it always comes from the cluster file, even if it ran before. Default: decided by the
+   * host's record.
    */
   drift?: boolean;
-  /** It takes away what these steps of its host have brought, and the host forgets them: to want them again is a change, and so is this step. */
+  /**
+   * Steps on the same host that this one reverts. They are dropped from the host's record, so wanting them again counts as a change, as
+   * does this step.
+   */
   undoes?: readonly StepId[];
-  /** What the phase itself saw to be otherwise: it is planned for this too. */
+  /** A difference that the phase itself detected, which is also a reason to plan the step. */
   found?: string;
-  /** Shell text that changes nothing and prints what the step would change, as a unified diff. For a reader: see readDiffs. */
-  preview?: Shell;
-  /** Digest of what the cluster file wants of it, where the action has more in it, e.g. how often a certificate was issued. Default: of the action. */
+  /**
+   * Digest of what the cluster file specifies, for actions that contain more, e.g. how often a certificate was issued. Default: the digest
+   * of the action.
+   */
   wanted?: string;
-  /** Planned too when one of these steps is, though all seems well: what a process runs from was replaced. */
+  /** Also planned when one of these steps is, even if nothing differs, because a file that a process uses is replaced. */
   triggeredBy?: readonly StepId[];
   /**
-   * Names a change of something that serves. Its steps are one script on their host, which begins when everything is done that any of them needs; when
-   * one of them fails, the last one's look at whether it serves included, the host puts back what they replaced, whether or not anybody is connected.
+   * Names a change: a group of steps that update a running component. They run as one script on their host, once all their needs are met.
+   * If any of them fails, including the final health check, the host rolls back what they replaced, even if the connection is lost.
    */
   change?: string;
-  /** What those who use the cluster notice of a change. */
+  /** The effect of the change that users of the cluster notice. */
   effect?: string;
-  /** What it deletes for good. A plan lists these in a section of their own. */
+  /** What the step deletes permanently. A plan lists these in a separate section. */
   deletes?: readonly Deletion[];
 }
 
@@ -221,19 +225,19 @@ export interface Deletion {
 export const LANES = ['main', 'delivery', 'packages', 'images', 'api', 'controllers', 'reloads', 'rollout'] as const;
 export type Lane = (typeof LANES)[number];
 
-/** A desired thing that is not so yet. */
+/** A planned step: a desired state that does not hold yet. */
 export interface Step extends Omit<Desired, 'after' | 'found'> {
   phase: string;
   lane: Lane;
   /** Steps of the same plan. */
   needs: readonly StepId[];
-  /** It is planned because of others, as a wait after a restart is: nothing differs for which it would be planned alone. */
+  /** The step is planned only because of other steps, like a wait after a restart. */
   accompanies?: true;
   /** Why it is planned: `missing`, `mode 0644, should be 0600`, ... */
   reason: string;
 }
 
-/** The same step, with more to wait for. */
+/** Returns the step with additional dependencies. */
 export function waiting<D extends Desired>(step: D, { needs = [], after = [] }: Pick<Desired, 'needs' | 'after'>): D {
   if (needs.length + after.length === 0) return step;
   return {

@@ -1,24 +1,27 @@
-/** What an installation of ours left on a host that tells of which cluster it was. */
+/** Traces of a Slipway installation on a host that identify its cluster. */
 export interface ClusterTraces {
-  /** metadata.name, by the host's record. */
+  /** metadata.name, from the host's record. */
   name?: string | undefined;
-  /** As which of its hosts it was installed, by its own record. */
+  /** The host name that it was installed under, from its record. */
   host?: string | undefined;
   /** 32 hex digits; missing on hosts of clusters that were installed before there were ids. */
   id?: string | undefined;
-  /** sha256 of the certificate of the `kubernetes` authority. */
+  /** sha256 of the `kubernetes` CA certificate. */
   authority?: string | undefined;
-  /** The private address that its daemons were given. */
+  /** The private address that its daemons are configured with. */
   address?: string | undefined;
 }
 
 export type CgroupDriver = 'systemd' | 'cgroupfs';
 
-/** What one host is, as read by the facts script in one round trip. Sizes in bytes, times in milliseconds since 1970 unless named otherwise. */
+/**
+ * Facts about one host, read by the facts script in one round trip. Sizes are in bytes, and times in milliseconds since 1970 unless stated
+ * otherwise.
+ */
 export interface Facts {
   hostname: string;
   os: { id: string; versionId: string; prettyName: string; like: readonly string[] };
-  /** Of its programs, by Go's names: amd64, arm64; anything else as uname prints it. */
+  /** The userland architecture, by Go's names: amd64, arm64. Unknown ones are as uname prints them. */
   arch: string;
   kernel: string;
   /** The command of process 1. */
@@ -26,11 +29,11 @@ export interface Facts {
   systemdVersion: number;
   machineId: string;
   productUuid: string | undefined;
-  /** Changes at every boot; in a container, whose kernel does not reboot with it, completed by the start of process 1. */
+  /** Changes at every boot. A container's kernel does not reboot with it, so there the start time of process 1 is appended. */
   bootId: string;
-  /** Seconds since process 1 was started. Missing: it cannot be told. */
+  /** Seconds since process 1 started; missing if unknown. */
   uptime?: number | undefined;
-  /** Whether it is a container (nspawn, LXC, docker) whose kernel belongs to somebody else. Missing: it is not. */
+  /** The container type (nspawn, LXC, docker), if the host is a container and so shares its kernel. */
   container?: string | undefined;
   cpus: number;
   memory: { total: number; available: number };
@@ -44,27 +47,29 @@ export interface Facts {
     readOnly?: boolean | undefined;
     noexec?: boolean | undefined;
   }[];
-  /** Directories of fixed names, ours and Kubernetes', that links lead away from. `link`, which leads `to`, is the directory itself or one above. */
+  /** Fixed Slipway and Kubernetes directories that a symlink redirects. `link` is the directory itself or a parent; `to` is its target. */
   moved?: readonly { path: string; link: string; to: string }[] | undefined;
-  /** Those of them, and those above, where fstab or a mount unit has a file system that is not mounted. */
+  /** Those fixed directories, or their parents, that have an fstab entry or a mount unit but are not mounted. */
   unmounted?: readonly string[] | undefined;
-  /** The version of Slipway that has last changed something here. */
+  /** The version of Slipway that last changed this host. */
   changedBy?: string | undefined;
   /** The format version of Slipway's records in /var/lib/slipway. Missing: the host has none. */
   recordsVersion?: number | undefined;
-  /** The host's clock, and the operator's at the moment the line arrived: their difference is the skew within one round trip. */
+  /** The host's clock, and the operator's when the line arrived. Their difference is the skew, accurate to one round trip. */
   clock: { host: number; operator: number };
   interfaces: readonly { name: string; mac: string; mtu: number; up: boolean; addresses: readonly { address: string; prefix: number }[] }[];
-  /** The main IPv4 table. `destination` is `default` or a network with its prefix; `device` is empty for unreachable and blackhole routes. */
+  /**
+   * The main IPv4 table. `destination` is `default` or a network with its prefix; `device` is empty for unreachable and blackhole routes.
+   */
   routes: readonly { destination: string; via: string | undefined; device: string; source: string | undefined }[];
-  /** For each address asked for: the way there, by `ip route get`. */
+  /** The route to each requested address, from `ip route get`. */
   routesTo: Readonly<Record<string, { device: string; source: string } | undefined>>;
-  /** Its addresses from which packets to pods would go by another table of routes than the main one. */
+  /** Source addresses of the host whose packets to pods would use a routing table other than the main one. */
   detours?: readonly { from: string; table: string }[] | undefined;
   swap: readonly { device: string; size: number }[];
   /**
-   * What sets kernel parameters at boot in files that sort behind most others, and services that make swap without swap.target. `cloudInit`: it is still
-   * making the host what it is to be. `selinux`: it will be enforcing.
+   * Boot-time settings: kernel parameters in files that sort after most others, and services that enable swap without swap.target.
+   * `cloudInit`: cloud-init is still configuring the host. `selinux`: SELinux will be enforcing.
    */
   boot?:
     | {
@@ -74,9 +79,9 @@ export interface Facts {
         selinux?: boolean | undefined;
       }
     | undefined;
-  /** Daemons that look after network interfaces, and are at work or were when the host became a node. */
+  /** Daemons that manage network interfaces, and are active now or were when the host became a node. */
   networkManagers?: readonly ('NetworkManager' | 'systemd-networkd')[] | undefined;
-  /** What the kernel can do: by trying, or because the module is there to be loaded (then it is in `unloaded`). */
+  /** Kernel features, detected by testing them or by finding a loadable module (which is then listed in `unloaded`). */
   kernelFeatures: {
     cgroup: 1 | 2;
     /** Enabled controllers: cpu, cpuset, memory, pids, ... */
@@ -90,7 +95,7 @@ export interface Facts {
     tun?: boolean | undefined;
     /** Modules that exist and have not been loaded yet, of: vxlan, overlay, br_netfilter, wireguard, ip_vs, nf_tables. */
     unloaded?: readonly string[] | undefined;
-    /** Those of the same modules that a file of modprobe.d keeps from being loaded. */
+    /** Those of the same modules that a file in modprobe.d blocks. */
     barred?: readonly { module: string; file: string }[] | undefined;
     /** The version of ZFS, where that is loaded. */
     zfs?: string | undefined;
@@ -99,9 +104,9 @@ export interface Facts {
     /** Whether a negative oom_score_adj can be set. */
     oomScoreAdjNegative: boolean;
     inotifyInstances: number;
-    /** What a container may not do: set kernel parameters outside of `net`, read the kernel's log. */
+    /** What a container is not permitted to do: set kernel parameters outside `net`, or read the kernel log. */
     lacks?: readonly ('sysctls' | 'kmsg')[] | undefined;
-    /** Bridges with guests and a network card, while what bridges pass on is not shown to the rules of FORWARD. */
+    /** Bridges with guests and a network card whose bridged traffic does not currently pass through the FORWARD rules. */
     unfilteredBridges?: readonly string[] | undefined;
   };
   iptables: { present: boolean; mode: 'nft' | 'legacy' | 'unknown'; version: string; forwardPolicy: 'ACCEPT' | 'DROP' | 'unknown' };
@@ -111,36 +116,38 @@ export interface Facts {
     ufw: boolean;
     docker: boolean;
     nftablesService: boolean;
-    /** Base chains that drop by their policy or, what comes in, by a rule against all; iptables' own among them (`ip filter FORWARD`). */
+    /** Base chains that drop by policy or, for input, by a catch-all rule. Includes the chains of iptables (`ip filter FORWARD`). */
     dropChains?: readonly { family: string; table: string; chain: string; hook: 'input' | 'forward' | 'output' }[] | undefined;
     /** One of them is in the tables of iptables-legacy. */
     legacyDrops?: boolean | undefined;
-    /** A file that gives iptables its rules at boot, and has some of a cluster's. */
+    /** A file that restores iptables rules at boot and contains some rules of a cluster. */
     saved?: string | undefined;
-    /** Whom the host was last told to let in; undefined: it never was. */
+    /** The firewall allow-list last written to the host; undefined if there never was one. */
     admitted?: readonly { cidr: string; port: number }[] | undefined;
   };
-  /** fapolicyd is at work, and no rule of it speaks of our programs. */
+  /** fapolicyd is active and has no rule for Slipway's binaries. */
   fapolicyd?: boolean | undefined;
-  /** The sudo by which these facts were read writes down what it is sent. */
+  /** The sudo through which these facts were read logs its input. */
   sudoRecords?: boolean | undefined;
   selinux: 'enforcing' | 'permissive' | 'disabled';
-  /** `address` is `*` for every address; `process` is empty for the kernel's own sockets (vxlan, wireguard) and where it cannot be told. */
+  /** `address` is `*` for all addresses. `process` is empty for kernel sockets (vxlan, wireguard) and when it is unknown. */
   listening: readonly { protocol: 'tcp' | 'udp'; address: string; port: number; process: string }[];
   /** The resolver file that pods should inherit: the real one where /etc/resolv.conf is systemd-resolved's stub. */
   resolvConf: { path: string; nameservers: readonly string[]; missing?: boolean | undefined };
-  /** Commands that exist, of those that we ask about (zstd, gzip, tar, apt-get, dnf, zypper, modprobe, conntrack, ...). */
+  /** The commands that exist, among those checked (zstd, gzip, tar, apt-get, dnf, zypper, modprobe, conntrack, ...). */
   commands: readonly string[];
-  /** The cluster of ours that the host says it belongs to. */
+  /** The Slipway cluster that the host belongs to, according to the host. */
   cluster?: ClusterTraces | undefined;
-  /** Who makes the control groups of pods on a node of ours. Missing: it cannot be told. */
+  /** The cgroup driver of a node that Slipway manages; missing if unknown. */
   cgroupDriver?: CgroupDriver | undefined;
-  /** Whether our containerd has a place of its own, because somebody else's has the usual one or had it when we came. */
+  /** Whether Slipway's containerd uses separate paths, because another containerd uses the default ones or did at install time. */
   containerdBeside: boolean;
   /**
-   * Traces of installations, each with the path that shows it: slipway (our own), kubeadm, k3s, rke2, kubeasz, rancher, ...; `kubernetes` is of unknown origin, or
-   * ours; `unit` is a systemd
-   * unit with the name of one of ours or a drop-in for it, `containerd` one of containerd's, `cni` a network configuration that the container runtime would read.
+   * Traces of installations, each with the path that shows it. `of` is slipway, kubeadm, k3s, rke2, kubeasz, rancher, ..., or:
+   * - `kubernetes`: of unknown origin, possibly Slipway.
+   * - `unit`: a systemd unit with the name of a Slipway unit, or a drop-in for it.
+   * - `containerd`: the same for containerd.
+   * - `cni`: a network configuration that the container runtime would read.
    */
   leftovers: readonly { of: string; path: string }[];
 }

@@ -20,13 +20,13 @@ export function readLinks(lines: readonly string[], addresses: Addresses): Facts
   return lines.flatMap((line) => {
     const [, name, flags, mtu] = /^\d+: ([^:@]+)(?:@[^:]+)?: <([^>]*)>.* mtu (\d+)/.exec(line) ?? [];
     if (!values.isInterfaceName(name)) return [];
-    // Not the beginning of a longer address: that of InfiniBand is the same on many machines.
+    // Do not match the prefix of a longer address: that of an InfiniBand address is the same on many machines.
     const mac = /link\/\S+ ((?:[\da-f]{2}:){5}[\da-f]{2})(?!:)/.exec(line)?.[1] ?? '';
     return [{ name, mac, mtu: values.wholeNumber(mtu), up: flags!.split(',').includes('UP'), addresses: addresses.get(name) ?? [] }];
   });
 }
 
-/** `ip -4 route show`; of several next hops the first counts. */
+/** Parses `ip -4 route show`. Only the first of several next hops is used. */
 export function readRoutes(lines: readonly string[]): Facts['routes'] {
   const routes: { destination: string; via: string | undefined; device: string; source: string | undefined }[] = [];
   for (const line of lines) {
@@ -44,21 +44,21 @@ export function readRoutes(lines: readonly string[]): Facts['routes'] {
   return routes;
 }
 
-/** One answer of `ip route get`; undefined when there is no way. */
+/** Parses one result of `ip route get`; undefined when there is no route. */
 export function readRoute(line: string): { device: string; source: string } | undefined {
   const [device, source] = [deviceOf(line), sourceOf(line)];
   if (/^(unreachable|blackhole|prohibit)/.test(line) || device === undefined || source === undefined) return undefined;
   return { device, source };
 }
 
-/** Answers of `ip route get ADDRESS from OWN`: it names the table, unless that is the main one. */
+/** Parses results of `ip route get ADDRESS from OWN`, which name the routing table unless it is the main one. */
 export const readDetours = (lines: readonly string[]): NonNullable<Facts['detours']> =>
   lines.flatMap((line) => {
     const [, from, table] = /^[\d.]+ from ([\d.]{7,15}) .*\btable ([\w.-]{1,64})\b/.exec(line) ?? [];
     return from === undefined ? [] : [{ from, table: table! }];
   });
 
-/** `ss -lntup`, or where ss is missing the lines of /proc/net/{tcp,udp}, each behind the file's name. */
+/** Parses `ss -lntup` or, where ss is missing, the lines of /proc/net/{tcp,udp}, each prefixed with the file's name. */
 export function readSockets(lines: readonly string[]): Facts['listening'] {
   return lines.flatMap((line) => {
     const words = line.split(/\s+/);
@@ -78,11 +78,16 @@ export function readSockets(lines: readonly string[]): Facts['listening'] {
   });
 }
 
-/** It may count and log, but asks nothing of a packet. templates/forwarding/apply.sh.hbs has the same for grep. */
+/**
+ * A last rule that drops or rejects unconditionally, possibly counting and logging. templates/forwarding/apply.sh.hbs has the same pattern
+ * for grep.
+ */
 const LAST_DROPS_ALL =
   /^last ((counter packets \d+ bytes \d+|log|prefix "[^"]*"|(level|group|flags( tcp| ip)?) [a-z\d,]+) )*(drop( comment .*)?|reject.*)$/;
 
-/** Base chains of `nft list chains`, some with their `last` rule; of `iptables -S` the policies, and rules of INPUT against all. */
+/**
+ * Parses the base chains of `nft list chains`, some with their `last` rule, and the policies and catch-all INPUT rules of `iptables -S`.
+ */
 export function readChains(lines: readonly string[]): {
   forwardPolicy: 'ACCEPT' | 'DROP' | undefined;
   drop: NonNullable<Facts['firewall']['dropChains']>;
@@ -115,7 +120,7 @@ export function readChains(lines: readonly string[]): {
 }
 
 /** Lines NETWORK PROTOCOL PORT, as the forwarding component writes them. */
-export function readAdmitted(lines: readonly string[]): NonNullable<Facts['firewall']['admitted']> {
+export function readAllowList(lines: readonly string[]): NonNullable<Facts['firewall']['admitted']> {
   return lines.flatMap((line) => {
     const [, cidr, port] = /^([\d./]+) (?:tcp|udp) (\d{1,5})$/.exec(line) ?? [];
     return cidr !== undefined && values.isDestination(cidr) ? [{ cidr, port: Number(port) }] : [];
@@ -129,7 +134,7 @@ function deviceOf(line: string): string | undefined {
 
 const sourceOf = (line: string): string | undefined => values.address(after(line, 'src'));
 
-/** Of an IPv4 route: `via inet6 ADDRESS` is possible. */
+/** The gateway of an IPv4 route, which may be `via inet6 ADDRESS`. */
 function gatewayOf(line: string): string | undefined {
   return values.address(after(line, 'via')) ?? values.address(after(line, 'inet6'));
 }

@@ -1,24 +1,24 @@
 import { SlipwayError } from '../base/errors.ts';
-import { BEHIND_STUB, RESOLV_CONF } from '../base/resolver.ts';
+import { UPSTREAM_RESOLV_CONF, RESOLV_CONF } from '../base/resolver.ts';
 import type { ClusterTraces, Facts } from './facts.ts';
-import { readAddresses, readAdmitted, readChains, readDetours, readLinks, readRoute, readRoutes, readSockets } from './network-output.ts';
+import { readAddresses, readAllowList, readChains, readDetours, readLinks, readRoute, readRoutes, readSockets } from './network-output.ts';
 import { address, hostnameOf, isInterfaceName, printable, wholeNumber, word } from './values.ts';
 
-// Maps: an object has a `constructor` for the host that says so.
+// These are Maps because the host supplies the key, and a plain object would have a value for `constructor`.
 const architectures = new Map(Object.entries({ x86_64: 'amd64', aarch64: 'arm64', armv7l: 'arm', i686: '386' }));
-/** What a system of 32 bits is on a kernel of 64, as Raspberry Pi OS has it. */
+/** The architecture of a 32-bit userland on a 64-bit kernel, as in Raspberry Pi OS. */
 const narrowArchitectures = new Map(Object.entries({ x86_64: '386', aarch64: 'arm' }));
 const selinuxModes = new Map(Object.entries({ '1': 'enforcing', '0': 'permissive' } as const));
 
-/** Whether this line carries the host's clock: the moment it arrives is the operator's clock for parseFacts. */
+/** Whether this line carries the host's clock. Its arrival time is the `operatorClock` for parseFacts. */
 export function isClockLine(line: string): boolean {
   return line.startsWith('@facts clock ');
 }
 
 /**
- * The inverse of factsScript: finds its part in what a script printed. `operatorClock` is in milliseconds since 1970, `host` the name for errors.
- * The host is a stranger: names, addresses and numbers that are none are left out. Throws FACTS_INCOMPLETE when the part is missing or cut off,
- * HOST_NAME_INVALID (refused) for a hostname that is none.
+ * Parses the part of a script's output that factsScript printed. `operatorClock` is in milliseconds since 1970, and `host` is the name used
+ * in errors. Host output is untrusted: invalid names, addresses and numbers are dropped.
+ * Throws FACTS_INCOMPLETE when the part is missing or truncated, and HOST_NAME_INVALID (refused) for an invalid hostname.
  */
 export function parseFacts(stdout: string, operatorClock: number, host?: string): Facts {
   const sections = split(printable(stdout));
@@ -130,7 +130,7 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
       dropChains: chains.drop,
       ...(section('chains').includes('legacy drops') ? { legacyDrops: true } : {}),
       ...(saved === undefined ? {} : { saved }),
-      ...(section('admitted').length === 0 ? {} : { admitted: readAdmitted(section('admitted')) }),
+      ...(section('admitted').length === 0 ? {} : { admitted: readAllowList(section('admitted')) }),
     },
     fapolicyd: services.has('fapolicyd') && !services.has('fapolicyd-rules'),
     sudoRecords: values.has('sudo'),
@@ -146,7 +146,7 @@ export function parseFacts(stdout: string, operatorClock: number, host?: string)
   };
 }
 
-/** Where we have been, our containerd stays where it is, whatever came or went since. */
+/** Once installed, Slipway's containerd keeps its location, even if another containerd was added or removed since. */
 function isBeside(recorded: readonly string[], leftovers: Facts['leftovers']): boolean {
   const ours = recorded.find((line) => line.includes('containerd.service'));
   return ours === undefined ? leftovers.some(({ of }) => of === 'containerd') : ours.includes('slipway-');
@@ -166,7 +166,7 @@ function readCluster(lines: readonly string[]): ClusterTraces | undefined {
     authority: first(/^authority ([0-9a-f]{64}) /),
   };
   if (Object.values(traces).every((value) => value === undefined)) return undefined;
-  // Others have units of these names too: it is no trace by itself.
+  // Other installers use the same unit names, so the address alone is not a trace of a cluster.
   return { ...traces, address: address(first(/^--[a-z-]+=(?:https:\/\/)?([\d.]+)$/)) };
 }
 
@@ -196,7 +196,7 @@ function keyed(lines: readonly string[], separator: string): Map<string, string>
   );
 }
 
-/** The name may have line ends: each of its lines counts, not the last alone. */
+/** A hostname may contain newlines, so all of its lines are read, not only the last. */
 function readHostname(files: readonly string[]): string {
   const file = '/proc/sys/kernel/hostname:';
   return files
@@ -205,7 +205,7 @@ function readHostname(files: readonly string[]): string {
     .join('\n');
 }
 
-/** sysctl.d(5): `FILE:LINE:KEY = VALUE`, with slashes or dots in the key, and a `-` before it where the kernel may not have it. */
+/** sysctl.d(5): `FILE:LINE:KEY = VALUE`. The key uses slashes or dots, and a leading `-` marks it as optional. */
 function readBoot(lines: readonly string[]): Facts['boot'] {
   return {
     sysctls: lines.flatMap((line) => {
@@ -234,18 +234,21 @@ function readOs(lines: readonly string[]): Facts['os'] {
   };
 }
 
-/** Field 22 of proc_pid_stat(5), counted behind the command name, which may hold spaces. */
+/** Field 22 of proc_pid_stat(5), counted from the end of the command name, which may contain spaces. */
 function startTime(stat: string): string {
   return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
 }
 
-/** The kernel of a container is older than the container. The start of a process is in hundredths of a second (USER_HZ): proc_pid_stat(5). */
+/**
+ * Subtracts the start time of process 1, because a container is younger than its kernel. That time is in hundredths of a second (USER_HZ):
+ * proc_pid_stat(5).
+ */
 function readUptime(files: ReadonlyMap<string, string>): number | undefined {
   const seconds = Number.parseFloat(files.get('/proc/uptime') ?? '') - Number.parseInt(startTime(files.get('/proc/1/stat') ?? '')) / 100;
   return seconds >= 0 ? seconds : undefined;
 }
 
-/** `date +%s%N`, which busybox prints without the fraction, in milliseconds. */
+/** Converts the output of `date +%s%N` to milliseconds. busybox omits the fraction. */
 function readClock(text: string): number {
   const [, digits = '0'] = /^(\d+)/.exec(text) ?? [];
   return Number(digits.slice(0, 13).padEnd(13, '0'));
@@ -259,7 +262,7 @@ function readDisks(lines: readonly string[]): Facts['disks'] {
     const size = words.find((line) => line[0] === 'size' && line[1] === existing);
     if (size === undefined) return [];
     const [block, free, total] = size.slice(2, 5).map(wholeNumber) as [number, number, number];
-    // The last of the longest: a later mount hides an earlier one.
+    // The longest matching mount point wins, and among equals the last: a later mount hides an earlier one.
     const mount = mounts
       .filter((m) => m.path === '/' || existing === m.path || existing!.startsWith(`${m.path}/`))
       .reduce<(typeof mounts)[number] | undefined>(
@@ -284,7 +287,7 @@ function readControllers(version1: readonly string[], version2: string | undefin
   return version1.filter((line) => /^\w+\s+\d+\s+\d+\s+1$/.test(line)).map((line) => line.split(/\s+/)[0]!);
 }
 
-/** Names that are enabled or active; `ufw-enabled` is what ufw itself says, whose unit runs also when it is off. */
+/** The services that are enabled or active. `ufw-enabled` comes from ufw's own setting, because its unit runs even when ufw is off. */
 function readServices(lines: readonly string[]): Set<string> {
   const found = new Set<string>();
   for (const line of lines) {
@@ -304,6 +307,6 @@ function readResolv(lines: readonly string[]): Facts['resolvConf'] {
   }
   const own = files.get(RESOLV_CONF) ?? [];
   const stub = own.length > 0 && own.every((server) => server === '127.0.0.53' || server === '127.0.0.54');
-  if (stub && files.has(BEHIND_STUB)) return { path: BEHIND_STUB, nameservers: files.get(BEHIND_STUB)! };
+  if (stub && files.has(UPSTREAM_RESOLV_CONF)) return { path: UPSTREAM_RESOLV_CONF, nameservers: files.get(UPSTREAM_RESOLV_CONF)! };
   return { path: RESOLV_CONF, nameservers: own, ...(files.has(RESOLV_CONF) ? {} : { missing: true }) };
 }

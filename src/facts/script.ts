@@ -2,15 +2,15 @@ import type { Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 
 export interface FactsRequest {
-  /** IP addresses of other hosts and of a Service, to learn the way to each; anything that is no IP address is ignored. */
+  /** IP addresses of other hosts and of a Service, whose routes are looked up. Anything that is not an IP address is ignored. */
   peers: readonly string[];
-  /** An IPv4 address in the pod network, to learn whether rules of routing lead elsewhere than the main table does. */
+  /** An IPv4 address in the pod network, used to detect policy routing rules that bypass the main table. */
   pod?: string;
 }
 
 /**
- * POSIX sh text that prints everything of Facts: see templates/scripts/facts/facts.sh. It is a subshell of its own, so that it may be put between other text: it
- * leaves no names behind. The clock is printed at once and all else in the end: line by line, each would be a packet for sshd to send and for us to read.
+ * POSIX sh text that prints all Facts: see templates/scripts/facts/facts.sh. It runs in a subshell, so it can be embedded in other scripts
+ * without leaking names. The clock is printed immediately and the rest at the end, to avoid one SSH packet per line.
  */
 export function factsScript({ peers, pod = '' }: FactsRequest): Shell {
   const PEERS = peers.filter((peer) => /^[\da-fA-F:.]+$/.test(peer));

@@ -14,7 +14,7 @@ export class KubeError extends SlipwayError {
       hint: 'check the control plane with slipway status, then run the command again',
     });
     // kubectl prints the reason, a constant of the API, in parentheses before the message.
-    this.reason = /^[^(:\n]+\((\w+)\):/m.exec(stderr)?.[1];
+    this.reason = /^[\w ]+\((\w+)\):/m.exec(stderr)?.[1];
   }
 }
 
@@ -24,5 +24,12 @@ export const isKubeError = (error: unknown): error is KubeError => isSlipwayErro
 export const unlessMissing = <T>(request: Promise<T>): Promise<T | undefined> =>
   request.catch((error: unknown) => {
     if (isKubeError(error) && error.reason === 'NotFound') return undefined;
+    throw error;
+  });
+
+/** The result of a request, or undefined if the API refused it or did not respond. */
+export const orUnavailable = <T>(request: Promise<T>): Promise<T | undefined> =>
+  request.catch((error: unknown) => {
+    if (isKubeError(error)) return undefined;
     throw error;
   });

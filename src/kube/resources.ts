@@ -6,29 +6,39 @@ export interface Resource {
   plural: string;
 }
 
-/** One object. Cluster-scoped objects have no namespace. */
-export interface ObjectRef {
+/** The objects of one type. Without a namespace: those of all namespaces, or cluster-scoped ones. */
+export interface Collection {
   resource: Resource;
   namespace?: string | undefined;
+}
+
+/** One object. Cluster-scoped objects have no namespace. */
+export interface ObjectRef extends Collection {
   name: string;
 }
 
 export const resources = {
   configMaps: { apiVersion: 'v1', plural: 'configmaps' },
+  events: { apiVersion: 'v1', plural: 'events' },
   namespaces: { apiVersion: 'v1', plural: 'namespaces' },
   nodes: { apiVersion: 'v1', plural: 'nodes' },
   persistentVolumeClaims: { apiVersion: 'v1', plural: 'persistentvolumeclaims' },
   persistentVolumes: { apiVersion: 'v1', plural: 'persistentvolumes' },
   pods: { apiVersion: 'v1', plural: 'pods' },
   secrets: { apiVersion: 'v1', plural: 'secrets' },
+  services: { apiVersion: 'v1', plural: 'services' },
+  mutatingWebhookConfigurations: { apiVersion: 'admissionregistration.k8s.io/v1', plural: 'mutatingwebhookconfigurations' },
+  validatingWebhookConfigurations: { apiVersion: 'admissionregistration.k8s.io/v1', plural: 'validatingwebhookconfigurations' },
   daemonSets: { apiVersion: 'apps/v1', plural: 'daemonsets' },
   deployments: { apiVersion: 'apps/v1', plural: 'deployments' },
+  endpointSlices: { apiVersion: 'discovery.k8s.io/v1', plural: 'endpointslices' },
+  networkPolicies: { apiVersion: 'networking.k8s.io/v1', plural: 'networkpolicies' },
   leases: { apiVersion: 'coordination.k8s.io/v1', plural: 'leases' },
   podDisruptionBudgets: { apiVersion: 'policy/v1', plural: 'poddisruptionbudgets' },
 } as const satisfies Record<string, Resource>;
 
 /** The URL path of an object, or without a name that of its collection. */
-export function pathOf({ resource, namespace, name }: Omit<ObjectRef, 'name'> & { name?: string }): string {
+export function pathOf({ resource, namespace, name }: Collection & { name?: string }): string {
   const root = resource.apiVersion.includes('/') ? 'apis' : 'api';
   const segments = [...(namespace === undefined ? [] : ['namespaces', namespace]), resource.plural, ...(name === undefined ? [] : [name])];
   return `/${root}/${resource.apiVersion}/${segments.map(encodeURIComponent).join('/')}`;

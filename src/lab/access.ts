@@ -2,7 +2,7 @@ import { SlipwayError } from '../base/errors.ts';
 import { parseNetwork } from '../config/addresses.ts';
 import type { LabRecord } from './record.ts';
 
-/** The lab with the outbound access that was asked for; what was not asked for stays. Throws OPTION_INVALID (usage) for an offline lab. */
+/** The lab with the requested outbound access; omitted settings are unchanged. Throws OPTION_INVALID (usage) for an offline lab. */
 export function withAccess(lab: LabRecord, { allow, mirrorOnly }: Pick<LabRecord, 'allow' | 'mirrorOnly'>): LabRecord {
   const access = { ...(allow !== undefined && { allow }), ...(mirrorOnly !== undefined && { mirrorOnly }) };
   if (!lab.offline || Object.keys(access).length === 0) return { ...lab, ...access };

@@ -4,12 +4,12 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { codeOf, SlipwayError } from '../base/errors.ts';
 
-/** How this machine groups processes; it decides how a host is started, paused and stopped. */
+/** This machine's cgroup setup, which determines how a host is started, paused and stopped. */
 export interface Cgroups {
   version: 1 | 2;
   /** Mount points of every hierarchy: one for v2, each controller and named hierarchy for v1. */
   hierarchies: readonly string[];
-  /** systemd owns the only hierarchy, so a host must be a unit of it with Delegate=yes; otherwise we make its groups ourselves. */
+  /** Whether systemd owns the only hierarchy, so that each host must be a unit with Delegate=yes. Otherwise Slipway creates the cgroups. */
   units: boolean;
 }
 
@@ -17,7 +17,7 @@ export async function cgroups(): Promise<Cgroups> {
   return parseCgroupMounts(await readFile('/proc/self/mounts', 'utf8'), { systemd: existsSync('/run/systemd/system') });
 }
 
-/** From /proc/self/mounts. A v2 hierarchy beside v1 ones (hybrid) is one of the hierarchies of v1. */
+/** Parses /proc/self/mounts. A hybrid setup counts as v1, with the v2 hierarchy as one of its hierarchies. */
 export function parseCgroupMounts(mounts: string, machine: { systemd: boolean }): Cgroups {
   const found = mounts.split('\n').flatMap((line) => {
     const [, directory = '', type = ''] = line.split(' ');
@@ -32,7 +32,7 @@ export function unitName(lab: string, host: string): string {
   return `slipway-lab.${lab}.${host}.service`;
 }
 
-/** A host's group, relative to every hierarchy. */
+/** A host's cgroup path, relative to each hierarchy. */
 export function groupOf(groups: Cgroups, lab: string, host: string): string {
   return groups.units ? `system.slice/${unitName(lab, host)}` : `slipway-lab.${lab}.${host}`;
 }
@@ -49,7 +49,10 @@ export async function processesIn(groups: Cgroups, group: string): Promise<numbe
   return [...pids];
 }
 
-/** Kills every process of the group and removes it from all hierarchies; nothing to do is fine. LAB_HOST_STUCK when some do not die within 30 s. */
+/**
+ * Kills every process in the cgroup and removes it from all hierarchies, if it exists. Throws LAB_HOST_STUCK if processes remain after 30
+ * s.
+ */
 export async function destroyGroup(groups: Cgroups, group: string): Promise<void> {
   await freeze(groups, group, false);
   const deadline = Date.now() + 30_000;
@@ -71,7 +74,7 @@ export async function destroyGroup(groups: Cgroups, group: string): Promise<void
   }
 }
 
-/** Stops or continues everything in the group at once; returns when the kernel says so. */
+/** Freezes or thaws the cgroup, and returns when the kernel confirms the new state. */
 export async function freeze(groups: Cgroups, group: string, frozen: boolean): Promise<void> {
   const file = freezerFile(groups, group);
   if (!existsSync(file)) return;
@@ -106,7 +109,7 @@ async function removeGroup(directory: string, deadline: number): Promise<void> {
     } catch (error) {
       const code = codeOf(error);
       if (code === 'ENOENT') return;
-      // A killed process leaves its group a moment after it is gone from the list.
+      // A cgroup stays busy for a moment after a killed process disappears from cgroup.procs.
       if (code !== 'EBUSY' || Date.now() > deadline) throw error;
       await delay(10);
     }

@@ -5,7 +5,7 @@ export interface CommandOptions {
   input?: string | undefined;
   env?: Record<string, string> | undefined;
   onLine?: ((line: string) => void) | undefined;
-  /** Kill the program when this process dies, even by SIGKILL: for whatever writes where `down` removes. */
+  /** Kill the program when this process dies, even by SIGKILL. Use it for programs that write to directories that `down` removes. */
   bound?: boolean | undefined;
 }
 
@@ -15,10 +15,10 @@ export interface CommandResult {
   stderr: string;
 }
 
-/** The kernel says nothing to whoever asked for word of a parent's death after it; so look, once it would. */
+/** The kernel sends no parent-death signal if the parent died before the signal was requested, so check the parent afterwards. */
 const orphanCheck = '[ "$PPID" = "$0" ] || exit 137; exec "$@"';
 
-/** Runs a program of this machine and returns its standard output; LAB_COMMAND_FAILED with its last lines when it does not end with 0. */
+/** Runs a local program and returns its stdout. Throws LAB_COMMAND_FAILED with its last output lines on a non-zero exit code. */
 export async function run(file: string, args: readonly string[], options: CommandOptions = {}): Promise<string> {
   const result = await attempt(file, args, options);
   if (result.exitCode === 0) return result.stdout;
@@ -30,7 +30,9 @@ export async function run(file: string, args: readonly string[], options: Comman
   });
 }
 
-/** Like `run`, but any exit code is an answer (128 + signal for a killed program). LAB_COMMAND_FAILED only when the program cannot be started. */
+/**
+ * Like `run`, but returns any exit code (137 if the program was killed). Throws LAB_COMMAND_FAILED only if the program cannot be started.
+ */
 export async function attempt(file: string, args: readonly string[], options: CommandOptions = {}): Promise<CommandResult> {
   const [program, words] =
     options.bound === true
@@ -38,7 +40,7 @@ export async function attempt(file: string, args: readonly string[], options: Co
       : [file, [...args]];
   const child = execa(program, words, {
     reject: false,
-    // One language for whoever reads the evidence; sbin, because sudo and cron may leave it out.
+    // Use a fixed locale for error output, and add sbin because sudo and cron may omit it from PATH.
     env: { LC_ALL: 'C.UTF-8', PATH: searchPath(), ...options.env },
     ...(options.input === undefined ? { stdin: 'ignore' as const } : { input: options.input }),
   });

@@ -11,24 +11,27 @@ export interface ContainerOptions {
   version: 1 | 2;
   /** Directories that are the lower layers, the topmost first, the image last. */
   layers: readonly string[];
-  /** The host's own, with `root`, `upper`, `work` and `var`. */
+  /** The host's directory, which contains `root`, `upper`, `work` and `var`. */
   directory: string;
   /** Version of the host's systemd; 258 and later boot on cgroup v2 only. */
   systemd: number;
   machine: string;
   hostname: string;
   bridge: string;
-  /** Paths of this machine to bind into the host at the same place. */
+  /** Paths on this machine to bind-mount at the same path in the host. */
   binds: readonly string[];
 }
 
 /**
- * Nanoseconds by which a host's timers may be late: PR_SET_TIMERSLACK(2const), which all its processes inherit. Every Go program at work has a thread that
- * wakes each 20 µs (sysmon in runtime/proc.go), and hosts share few processors: without it a cluster takes an eighth more of them (measured).
+ * The timer slack in nanoseconds, which all of a host's processes inherit: PR_SET_TIMERSLACK(2const). Every busy Go program has a thread
+ * that wakes every 20 µs (sysmon in runtime/proc.go), and hosts share few CPUs. Without this slack, a cluster uses an eighth more CPU time
+ * (measured).
  */
 const TIMER_SLACK = 4_000_000;
 
-/** A host that is a container: systemd-nspawn over its layers. /var is a plain directory, because containerd's overlays do not stack on an overlay. */
+/**
+ * Runs a host as a systemd-nspawn container on an overlay. /var is a plain directory, because containerd's overlays cannot stack on one.
+ */
 export function containerPower(options: ContainerOptions): Power {
   const { layers: lower, directory } = options;
   const layers = `lowerdir=${lower.join(':')},upperdir=${directory}/upper,workdir=${directory}/work`;
@@ -37,17 +40,17 @@ export function containerPower(options: ContainerOptions): Power {
 mkdir -p /run/systemd/nspawn
 mount -t tmpfs -o mode=0755 tmpfs /run/systemd/nspawn
 ${sh`mount -t overlay overlay -o ${layers} ${`${directory}/root`}`}`,
-    // The link of the start before may outlive it for a moment.
+    // The network link from the previous start may still exist for a moment.
     begin: `${sh`ip link delete ${hostLink(options.machine)}`} 2>/dev/null || true`,
     command: unsynced(nspawn(options)),
     weight: 1,
   };
 }
 
-/** What of this machine a container gets. */
+/** The paths on this machine that are bind-mounted into containers. */
 export const machinePaths = (): string[] => ['/dev/kmsg', '/dev/fuse', '/lib/modules'].filter((path) => existsSync(path));
 
-/** The version of systemd in an image, which is part of a library's name; 0 when it cannot be told. */
+/** The systemd version in an image, taken from a library's file name. 0 if it is unknown. */
 export async function systemdOf(image: string): Promise<number> {
   const names = await Promise.all(
     ['usr/lib/systemd', 'usr/lib/x86_64-linux-gnu/systemd', 'usr/lib/aarch64-linux-gnu/systemd'].map((path) =>
@@ -64,7 +67,7 @@ function nspawn(options: ContainerOptions): string[] {
   return [
     ...[...unified, 'systemd-nspawn', '--quiet', '--settings=no', '--boot', '--keep-unit', '--register=no', '--link-journal=no'],
     ...['--resolv-conf=off', '--timezone=off', '--private-users=no', '--capability=all', '--system-call-filter=@keyring bpf @module'],
-    // The clock and the kernel's modules are this machine's.
+    // The clock and the kernel modules are shared with this machine.
     '--drop-capability=CAP_SYS_TIME',
     `--machine=${options.machine}`,
     `--hostname=${options.hostname}`,

@@ -9,21 +9,21 @@ import type { LabHostRecord, LabRecord } from './record.ts';
 import { resolvConf } from './services.ts';
 
 export interface DiskOptions {
-  /** Who may log in, as a line for authorized_keys. */
+  /** The login key, as a line for authorized_keys. */
   publicKey: string;
-  /** What sudo asks the lab's user for; undefined: nothing. */
+  /** The sudo password of the lab user. If undefined, sudo needs none. */
   sudoPassword?: string | undefined;
 }
 
-/** Bytes as mke2fs takes them; the file is sparse. */
+/** The size in mke2fs notation. The file is sparse. */
 const VM_DISK_SIZE = '12G';
 
-/** As Debian makes them, but for the size of the RSA key: 3072 bits take longer than everything else that a host needs to start. */
+/** Debian's default host keys, but with a smaller RSA key: generating 3072 bits takes longer than the rest of a host's startup. */
 const hostKeys = [['rsa', '-b', '2048'], ['ecdsa'], ['ed25519']] as const;
 
 /**
- * Makes the disk of a host, which outlives its power: the upper layer over the image, with everything that makes it this host, and a /var of its own.
- * Returns its lines for known_hosts.
+ * Creates a host's persistent disk: the upper overlay layer with the host's identity, and a separate /var. Returns the host's lines for
+ * known_hosts.
  */
 export async function makeDisk(lab: LabRecord, host: LabHostRecord, options: DiskOptions): Promise<string[]> {
   const directory = hostRoot(lab.name, host.name);
@@ -31,7 +31,7 @@ export async function makeDisk(lab: LabRecord, host: LabHostRecord, options: Dis
   const keyFile = (type: string): string => join(upper, `etc/ssh/ssh_host_${type}_key`);
   for (const name of ['root', 'work', 'upper/etc/ssh']) await mkdir(join(directory, name), { recursive: true });
   for (const [path, text] of Object.entries(await identity(lab, host, options))) await writeForAll(upper, path, text);
-  // A directory of the upper layer hides the mode of the image's.
+  // The mode of a directory in the upper layer overrides its mode in the image.
   for (const [path, mode] of [
     ['.', 0o755],
     ['etc/ssh', 0o755],
@@ -75,7 +75,7 @@ IPv6AcceptRA=no
   };
 }
 
-/** A user who may log in with the lab's key and use sudo, as on a rented server. Made by the host's own tools. */
+/** Creates a user who can log in with the lab's key and use sudo, as on a rented server. Uses the host's own tools. */
 async function makeUser(lab: LabRecord, host: LabHostRecord, options: DiskOptions): Promise<void> {
   const script = programOf('lab/make-user.sh');
   const { sudoPassword } = options;
@@ -86,7 +86,7 @@ async function makeUser(lab: LabRecord, host: LabHostRecord, options: DiskOption
   });
 }
 
-/** From the layers that the host would have as a container to the disk that it boots from. */
+/** Converts the host's container layers into a disk image for a virtual machine. */
 async function makeVmDisk(lab: LabRecord, host: LabHostRecord): Promise<void> {
   const script = `
     mke2fs -q -F -t ext4 -d "$1/root" "$1/disk.img" ${VM_DISK_SIZE}
@@ -96,13 +96,13 @@ async function makeVmDisk(lab: LabRecord, host: LabHostRecord): Promise<void> {
 }
 
 interface RootScript {
-  /** With the host's directory as $1, its image as $2, and then `args`. */
+  /** Receives the host's directory as $1, its image as $2, and then `args`. */
   script: string;
   args?: readonly string[];
   input?: string | undefined;
 }
 
-/** Runs a script with the host's file system at `root` in its directory, in a mount namespace that ends with it. */
+/** Runs a script with the host's file system mounted at `root` in its directory, in a temporary mount namespace. */
 async function withRoot(lab: LabRecord, host: LabHostRecord, { script, args = [], input }: RootScript): Promise<void> {
   const mounts = `
     mount -t overlay overlay -o "lowerdir=$2,upperdir=$1/upper,workdir=$1/work" "$1/root"

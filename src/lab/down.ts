@@ -22,8 +22,8 @@ export interface LabDownOptions {
 }
 
 /**
- * Removes a lab, or whatever a killed run left of it: processes, links, rules, disks, and the files it wrote unless somebody changed them.
- * A lab that does not exist is no error. Images stay in the cache. Errors: LAB_BUSY, LAB_HOST_STUCK, and those of the machine.
+ * Removes a lab, or what a killed run left of it: processes, links, rules, disks, and the files it wrote unless they were modified. A
+ * missing lab is not an error. Images stay in the cache. Errors: LAB_BUSY, LAB_HOST_STUCK, and those of `requireMachine`.
  */
 export async function labDown(options: LabDownOptions = {}): Promise<void> {
   const { name = 'lab', onProgress = () => undefined } = options;
@@ -39,13 +39,13 @@ export async function labDown(options: LabDownOptions = {}): Promise<void> {
   await removeIfEmpty(stateRoot());
 }
 
-/** Removes everything that the record names, as far as it is there. The caller holds the lab's lock. */
+/** Removes whatever still exists of the resources in the record. The caller holds the lab's lock. */
 export async function remove(record: LabRecord): Promise<void> {
   await Promise.all(record.hosts.map((host) => switchOff(record, host)));
   await networkDown(record);
   await removeFiles(record);
   await withLock(allLabsLock(), { wait: true, what: 'all labs' }, async () => {
-    // The record goes last: by it the next `down` goes on with one that was interrupted.
+    // The record is removed last, so that the next `down` can resume an interrupted one.
     await Promise.all(record.hosts.map(({ name }) => removeTree(hostRoot(record.name, name))));
     if ((await readRecords()).every(({ name }) => name === record.name)) await restoreMachineSettings();
     await removeTree(labRoot(record.name));

@@ -7,17 +7,17 @@ export interface LabExecOptions {
   name?: string;
   /** A shell command; root runs it on every host at the same time. */
   command: string;
-  /** Each line of output as it comes, with the host's name before it. */
+  /** Called with each line of output as it arrives, prefixed with the host's name. */
   onLine?: (line: string) => void;
 }
 
 export interface LabExecResult {
-  /** The highest of all; 255 where SSH itself failed. */
+  /** The highest exit code of all hosts; 255 if SSH itself failed. */
   exitCode: number;
   hosts: { name: string; exitCode: number; stdout: string; stderr: string }[];
 }
 
-/** Runs a command on every host of a lab. Errors: LAB_UNKNOWN. A command that fails is a result. */
+/** Runs a command on every host of a lab. A failing command does not throw. Errors: LAB_UNKNOWN. */
 export async function labExec(options: LabExecOptions): Promise<LabExecResult> {
   const { name = 'lab', command, onLine } = options;
   requireRoot();

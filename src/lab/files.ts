@@ -13,7 +13,7 @@ import type { LabRecord } from './record.ts';
 
 const names = ['cluster.yaml', SCHEMA_FILE, 'known_hosts', 'id_ed25519', 'id_ed25519.pub'];
 
-/** LAB_FILE_EXISTS when writing the lab's files would overwrite what somebody else wrote. */
+/** Throws LAB_FILE_EXISTS if writing the lab's files would overwrite an existing file. */
 export async function refuseForeignFiles(directory: string, files: readonly string[] = names): Promise<void> {
   const there = files.find((name) => existsSync(join(directory, name)));
   if (there === undefined) return;
@@ -25,7 +25,7 @@ export async function refuseForeignFiles(directory: string, files: readonly stri
   });
 }
 
-/** Writes the cluster file with all that it refers to, and returns what was written as name and sha256. */
+/** Writes the cluster file and the files that it refers to, and returns their sha256 digests by name. */
 export async function writeFiles(record: LabRecord): Promise<Record<string, string>> {
   const ssh = join(labRoot(record.name), 'ssh');
   await writeFile(join(ssh, 'cluster.yaml'), clusterFile(record));
@@ -33,13 +33,16 @@ export async function writeFiles(record: LabRecord): Promise<Record<string, stri
   return copyFiles(record, ssh, names);
 }
 
-/** Writes those again that somebody has deleted, as they were when the hosts were made. */
+/** Restores any of the lab's files that were deleted, with their original content. */
 export async function restoreFiles({ name: lab, directory }: LabRecord): Promise<void> {
   const kept = join(labRoot(lab), 'ssh');
   for (const name of await readdir(kept)) if (names.includes(name)) await cp(join(kept, name), join(directory, name), { force: false });
 }
 
-/** Copies files and directories into the lab's directory. The record says so before a file is there; directories are not the lab's to remove. */
+/**
+ * Copies files and directories into the lab's directory. Files are recorded before they are written. Directories are not recorded, so
+ * `down` keeps them.
+ */
 export async function copyFiles(record: LabRecord, from: string, files: readonly string[]): Promise<Record<string, string>> {
   const written: Record<string, string> = {};
   for (const name of files) {
@@ -52,14 +55,17 @@ export async function copyFiles(record: LabRecord, from: string, files: readonly
   return written;
 }
 
-/** The names in a lab's directory that a snapshot keeps: the lab's files, and what runs keep of its cluster, not of others. Throws like `loadCluster`. */
+/**
+ * The entries of a lab's directory that a snapshot includes: the lab's files, the lock file, and the state directory of this cluster only.
+ * Throws like `loadCluster`.
+ */
 export async function keptFiles(directory: string): Promise<string[]> {
   const file = join(directory, 'cluster.yaml');
   const ofRuns = existsSync(file) ? ['cluster.lock', `${(await loadCluster(file)).cluster.name}.state`] : [];
   return (await readdir(directory)).filter((name) => [...names, ...ofRuns].includes(name));
 }
 
-/** Removes the files again, except those that were changed since; and the directory, if the lab made it and nothing else is in it. */
+/** Removes the lab's files unless they were modified, and the directory if the lab created it and it is empty. */
 export async function removeFiles(record: LabRecord): Promise<void> {
   for (const [name, written] of Object.entries(record.files)) {
     const file = join(record.directory, name);

@@ -9,13 +9,19 @@ export interface Service {
   port: number;
 }
 
-/** IPv4 ranges that are not routed on the internet: private, shared, loopback, link-local, documentation, benchmarking, multicast and reserved (RFC 6890). */
+/**
+ * IPv4 ranges that are not routed on the internet: private, shared, loopback, link-local, documentation, benchmarking, multicast and
+ * reserved (RFC 6890).
+ */
 const NON_PUBLIC = [
   ...['0.0.0.0/8', '10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '169.254.0.0/16', '172.16.0.0/12', '192.0.0.0/24'],
   ...['192.0.2.0/24', '192.168.0.0/16', '198.18.0.0/15', '198.51.100.0/24', '203.0.113.0/24', '224.0.0.0/3'],
 ];
 
-/** One rule for each counter. DNS and NTP, which an operating system uses on its own, are counted separately. A reset ends a TCP connection without a retry. */
+/**
+ * One rule for each counter. DNS and NTP, which an operating system uses on its own, are counted separately. A reset ends a TCP connection
+ * without a retry.
+ */
 const REJECTIONS = [
   ...['-p tcp --dport 53', '-p tcp'].map((match) => `${match} -j REJECT --reject-with tcp-reset`),
   ...['-p udp --dport 53', '-p udp --dport 123', '-p udp', ''].map((match) => `${match} -j REJECT`),

@@ -8,21 +8,27 @@ import { readRecords } from './record.ts';
 import type { LabHostRecord, LabRecord } from './record.ts';
 import type { SnapshotRecord } from './snapshot-record.ts';
 
-/** The lab of a snapshot under a name and in a directory of its own. Its addresses are those that the hosts had: certificates and members of etcd name them. */
+/**
+ * The record of a lab created from a snapshot, with a new name and directory. Hosts keep their addresses, because certificates and etcd
+ * membership contain them.
+ */
 export function recordFrom(
   snapshot: SnapshotRecord,
   own: Pick<LabRecord, 'name' | 'directory' | 'directoryMade' | 'createdAt'>,
 ): LabRecord {
   const place = join(snapshotRoot(snapshot.label), 'hosts');
-  // The disk of a virtual machine is a copy that stands on nothing.
+  // A virtual machine's disk is a full copy, without layers.
   const hosts = snapshot.lab.hosts.map((host) =>
     host.vm === true ? host : { ...host, layers: [join(place, host.name, 'upper'), ...(host.layers ?? [])] },
   );
   return { ...snapshot.lab, ...own, state: 'making', files: {}, from: snapshot.label, hosts };
 }
 
-/** LAB_SNAPSHOT_IN_USE while another lab has these addresses, LAB_NO_NETWORK while the machine itself has. The caller holds the lock of all labs. */
-export async function refuseTwins({ label, lab }: SnapshotRecord): Promise<void> {
+/**
+ * Throws LAB_SNAPSHOT_IN_USE if another lab has these addresses, and LAB_NO_NETWORK if this machine has a route to them. The caller holds
+ * the lock of all labs.
+ */
+export async function refuseAddressConflict({ label, lab }: SnapshotRecord): Promise<void> {
   const twin = (await readRecords()).find(({ number }) => number === lab.number);
   if (twin !== undefined) {
     throw new SlipwayError(`lab "${twin.name}" has the addresses of snapshot "${label}", and two labs cannot share addresses`, {
@@ -39,7 +45,7 @@ export async function refuseTwins({ label, lab }: SnapshotRecord): Promise<void>
   });
 }
 
-/** LAB_SNAPSHOT_BROKEN when an image or another snapshot that the hosts stand on has gone. */
+/** Throws LAB_SNAPSHOT_BROKEN if an image or another snapshot that the hosts depend on is missing. */
 export async function requireLayers({ label, lab }: SnapshotRecord): Promise<void> {
   for (const layer of lab.hosts.flatMap(({ layers = [], image }) => [...layers, image])) {
     if (await isDirectory(layer)) continue;
@@ -52,7 +58,7 @@ export async function requireLayers({ label, lab }: SnapshotRecord): Promise<voi
   }
 }
 
-/** The disk of a host as it was kept. What containers' layers lie on cannot itself be a layer, so /var is a copy. */
+/** Creates a host's disk from a snapshot. /var is copied, because a directory that holds container overlays cannot itself be a layer. */
 export async function diskFrom(lab: LabRecord, host: LabHostRecord): Promise<void> {
   const directory = hostRoot(lab.name, host.name);
   const kept = join(snapshotRoot(lab.from!), 'hosts', host.name);

@@ -3,21 +3,21 @@ import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { attempt, run } from './command.ts';
 
-/** Nothing there is fine. What is mounted below it is not entered, and makes it fail: LAB_COMMAND_FAILED. */
+/** Removes a directory tree if it exists. A mount below it is not entered, and causes LAB_COMMAND_FAILED. */
 export async function removeTree(directory: string): Promise<void> {
   const words = ['-rf', '--one-file-system', '--', directory];
   if ((await attempt('rm', words, { bound: true })).exitCode === 0) return;
-  // What was killed a moment ago may have written there meanwhile.
+  // A process that was just killed may have written more files.
   await delay(1000);
   await run('rm', words, { bound: true });
 }
 
-/** Copies files and directories with owners, modes and attributes to one place; ends with this process. */
+/** Copies files and directories with their owners, modes and attributes. The copy is killed if this process dies. */
 export async function copyDisk(from: readonly string[], to: string): Promise<void> {
   await run('cp', ['-a', '--reflink=auto', '--sparse=always', ...from, to], { bound: true });
 }
 
-/** Writes a file below the root of a host so that all its users can read it, whatever the umask is here. */
+/** Writes a world-readable file below a host's root, regardless of the local umask. */
 export async function writeForAll(root: string, path: string, text: string): Promise<void> {
   await mkdir(dirname(join(root, path)), { recursive: true });
   await writeFile(join(root, path), text);

@@ -14,12 +14,12 @@ import { supervisorScript } from './supervisor.ts';
 import type { Power } from './supervisor.ts';
 import { accelerator, kernelOf, vmPower } from './vm.ts';
 
-/** Long, for a machine that is busy: a host that ends while it starts is noticed at once. An emulated processor takes its time. */
+/** Generous, for a busy machine and for slow CPU emulation. A host that exits during startup is still detected at once. */
 const startLimitMs = ({ vm }: LabHostRecord): number => (vm === true ? 600_000 : 180_000);
 /** systemd's signals for "poweroff" and "reboot", SIGRTMIN+4 and SIGRTMIN+5 (systemd(1)). */
 const signals = { poweroff: 38, reboot: 39 };
 
-/** Switches a host on; nothing to do when it is. It keeps running after this process has ended. */
+/** Powers a host on, unless it is already on. It keeps running after this process exits. */
 export async function switchOn(lab: LabRecord, host: LabHostRecord): Promise<void> {
   if (await isOn(lab, host)) return;
   const groups = await cgroups();
@@ -44,7 +44,7 @@ async function powerOf(lab: LabRecord, host: LabHostRecord, { version }: Cgroups
 async function startUnit(unit: string, { script, log, weight }: { script: string; log: string; weight: number }): Promise<void> {
   const properties = [
     ...['Delegate=yes', 'PrivateMounts=yes', 'TasksMax=infinity', 'OOMPolicy=continue', 'KillSignal=SIGKILL'],
-    // nspawn's way to say that the host wants to be started again.
+    // nspawn exits with 133 when the host reboots.
     ...['RestartForceExitStatus=133', 'SuccessExitStatus=133', 'RestartSec=100ms', 'StartLimitIntervalSec=0'],
     `CPUWeight=${100 * weight}`,
     ...[`StandardOutput=append:${log}`, `StandardError=append:${log}`],
@@ -79,7 +79,7 @@ async function startDetached(script: string, log: string): Promise<void> {
   }
 }
 
-/** Takes the power away: nothing in the host gets to say goodbye. Its disk stays. */
+/** Powers a host off without a graceful shutdown. Its disk is kept. */
 export async function switchOff(lab: LabRecord, host: LabHostRecord): Promise<void> {
   await rm(join(hostRoot(lab.name, host.name), 'supervisor.sh'), { force: true });
   const groups = await cgroups();
@@ -100,19 +100,19 @@ export async function isOn(lab: LabRecord, host: LabHostRecord): Promise<boolean
   return (await processesIn(groups, groupOf(groups, lab.name, host.name))).length > 0;
 }
 
-/** The process of this machine that is the host's init; undefined when the host is off. */
+/** The PID of the host's init process on this machine. Undefined if the host is off. */
 async function initOf(lab: LabRecord, host: LabHostRecord): Promise<number | undefined> {
   const groups = await cgroups();
   for (const pid of await processesIn(groups, groupOf(groups, lab.name, host.name))) {
     const status = await readFile(`/proc/${String(pid)}/status`, 'utf8').catch(() => '');
     const [, ...ids] = /^NSpid:.*$/m.exec(status)?.[0].split(/\s+/) ?? [];
-    // One namespace below ours: a pod's init is further down.
+    // Exactly one PID namespace below this one; a pod's init is nested deeper.
     if (ids.length === 2 && ids[1] === '1') return pid;
   }
   return undefined;
 }
 
-/** Asks the host's init for an orderly end; returns when the host is off, at once when it is. LAB_HOST_STUCK after three minutes. */
+/** Shuts a host down gracefully, and returns when it is off. Throws LAB_HOST_STUCK after three minutes (ten for a virtual machine). */
 export async function shutDown(lab: LabRecord, host: LabHostRecord): Promise<void> {
   if (await isOn(lab, host)) await askInit(lab, host, 'poweroff');
   const deadline = Date.now() + startLimitMs(host);
@@ -127,11 +127,11 @@ export async function shutDown(lab: LabRecord, host: LabHostRecord): Promise<voi
     }
     await delay(20);
   }
-  // Removes what is left of its groups, and the script that could start it again.
+  // Removes its remaining cgroups, and the script that could start it again.
   await switchOff(lab, host);
 }
 
-/** Asks the host's init for an orderly reboot; returns when the new one is there. LAB_HOST_OFF when there is none to ask. */
+/** Reboots a host gracefully, and returns when it has booted again. Throws LAB_HOST_OFF if the host is off. */
 export async function restart(lab: LabRecord, host: LabHostRecord): Promise<void> {
   const before = await bootOf(lab, host);
   if (before === undefined) throw hostOff(host);
@@ -154,14 +154,17 @@ async function askInit(lab: LabRecord, host: LabHostRecord, what: keyof typeof s
   if (init !== undefined) process.kill(init, signals[what]);
 }
 
-/** What is another after each boot; undefined while the host is off or does not answer. */
+/** A value that changes with each boot. Undefined while the host is off or does not respond. */
 async function bootOf(lab: LabRecord, host: LabHostRecord): Promise<string | undefined> {
   if (host.vm !== true) return (await initOf(lab, host))?.toString();
   const { exitCode, stdout } = await onHost(lab, host, { command: 'cat /proc/sys/kernel/random/boot_id' });
   return exitCode === 0 ? stdout.trim() : undefined;
 }
 
-/** Returns when the lab's user can log in with the lab's key and the recorded host key; LAB_HOST_SILENT after three minutes (a virtual machine: ten), or at once when the host's processes have ended. */
+/**
+ * Waits until the lab user can log in with the lab's key and the recorded host key. Throws LAB_HOST_SILENT after three minutes (ten for a
+ * virtual machine), or at once if the host's processes have exited.
+ */
 export async function waitForLogin(lab: LabRecord, host: LabHostRecord): Promise<void> {
   const deadline = Date.now() + startLimitMs(host);
   let seen = false;

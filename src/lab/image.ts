@@ -11,7 +11,7 @@ import { unlessBusy, withLock } from './lock.ts';
 import { imageRoot } from './paths.ts';
 import { labSources, parseAptOptions, rewriteSources } from './sources.ts';
 
-/** Raised when what `finish` does changes, so that old images are not taken for new ones. */
+/** Increment this when `finish` changes, so that outdated images are not reused. */
 const recipe = 9;
 
 const partialSuffix = '.partial';
@@ -20,16 +20,16 @@ const partialSuffix = '.partial';
 export interface ImageKind {
   release: string;
   vm?: boolean | undefined;
-  /** Of Debian, beside those that every host has. Another order of them is another image. */
+  /** Debian packages in addition to the base set. A different order gives a different image. */
   packages?: readonly string[] | undefined;
 }
 
-/** What a server of a small provider has; nothing that Kubernetes asks for beyond that. */
+/** The packages of a typical server from a small hosting provider, without extras for Kubernetes. */
 const basePackages = [
   ...['systemd', 'systemd-sysv', 'dbus', 'openssh-server', 'sudo', 'iproute2', 'iptables'],
   ...['ca-certificates', 'procps', 'kmod', 'zstd'],
 ];
-/** A kernel; and what an installation would bring, because unpacking it takes an emulated processor a minute and more. */
+/** A kernel, and the packages that Slipway would install, because unpacking them under CPU emulation takes over a minute. */
 const vmPackages = ['linux-image-amd64', 'udev', 'haproxy', 'ipset', 'conntrack', 'nftables'];
 
 /**
@@ -59,7 +59,7 @@ export async function image({ release, vm = false, packages = [] }: ImageKind, o
   });
 }
 
-/** Removes what a killed run left of images; those that another run is making stay. */
+/** Removes partial images that a killed run left behind, except those that another run is building. */
 export async function removePartialImages(): Promise<void> {
   const names = (await exists(imageRoot())) ? await readdir(imageRoot()) : [];
   const unfinished = names.flatMap((name) => /^(.+)\.(?:partial|lock)$/.exec(name)?.[1] ?? []);
@@ -79,7 +79,7 @@ async function bootstrap({ release, sources, include }: Bootstrap, directory: st
   const inherited = parseAptOptions(await run('apt-config', ['dump']));
   const args = ['--mode=root', '--variant=minbase', '--skip=cleanup/apt/lists'];
   const options = ['Acquire::GzipIndexes "true"', 'Acquire::Languages "none"', ...inherited].map((option) => `--aptopt=${option}`);
-  // It mounts /dev/shm, /proc and /sys in the image: however it ends, its mounts and its children end with it.
+  // mmdebstrap mounts /dev/shm, /proc and /sys in the image. Separate namespaces ensure that its mounts and children end with it.
   const apart = ['--mount', '--pid', '--fork', '--kill-child', '--mount-proc', 'mmdebstrap'];
   try {
     await run('unshare', [...apart, ...args, ...options, `--include=${include.join(',')}`, release, directory, ...sources], {
@@ -96,7 +96,7 @@ async function bootstrap({ release, sources, include }: Bootstrap, directory: st
   }
 }
 
-/** From a root file system to that of a host: no identity of its own, an address from systemd-networkd, no timers. */
+/** Turns a root file system into a host image: no machine identity, networking by systemd-networkd, and no timers. */
 async function finish(root: string): Promise<void> {
   await chmod(root, 0o755);
   await writeForAll(root, 'etc/systemd/system/lab-mounts.service', programOf('lab/mounts.service'));
@@ -109,12 +109,12 @@ async function finish(root: string): Promise<void> {
   const script = [
     'rm -f "$1"/etc/ssh/ssh_host_*',
     'systemctl --root="$1" --quiet enable lab-mounts.service systemd-networkd.service ssh.service',
-    // Those of apt take its locks at random times, and that of dpkg writes files at midnight.
+    // apt's timers take its locks at random times, and dpkg's timer writes files at midnight.
     'for timer in "$1"/lib/systemd/system/*.timer; do systemctl --root="$1" --quiet mask "${timer##*/}"; done',
     'systemctl --root="$1" --quiet mask systemd-networkd-wait-online.service console-getty.service',
     '[ ! -e "$1"/lib/systemd/system/haproxy.service ] || systemctl --root="$1" --quiet disable haproxy.service',
     'install -d -m 0700 "$1"/root/.ssh',
-    // Wherever apt has run before it has what it makes of its lists; making it takes longer than installing a package.
+    // Build apt's package cache, which any host that has run apt has. Building it takes longer than installing a package.
     'chroot "$1" apt-get -qq check',
     // Otherwise the first boot sees a newer /usr and rebuilds caches.
     'touch "$1"/usr "$1"/etc/.updated "$1"/var/.updated',

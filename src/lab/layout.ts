@@ -8,10 +8,10 @@ export interface LayoutOptions {
   hosts: number;
   controlPlanes: number;
   releases: readonly string[];
-  /** So many of them, the last ones, are virtual machines. Default 0. */
+  /** How many hosts, counted from the last, are virtual machines. Default 0. */
   vms?: number | undefined;
   number: number;
-  /** The lab's network without its last number, e.g. 10.86.1. */
+  /** The first three octets of the lab's network, e.g. 10.86.1. */
   prefix: string;
 }
 
@@ -22,7 +22,10 @@ export function hostLink(machine: string): string {
   return `vb-${machine}`;
 }
 
-/** Names, addresses and roles of a lab's hosts: cp-1 is .11, w-1 is .21. LAB_SIZE for numbers that make no lab, LAB_RELEASE for what cannot be a release. */
+/**
+ * Names, addresses and roles of a lab's hosts: cp-1 is .11, w-1 is .21. Throws LAB_SIZE for invalid counts, and LAB_RELEASE for an invalid
+ * release name.
+ */
 export function layout(options: LayoutOptions): Omit<LabHostRecord, 'image'>[] {
   const { hosts, controlPlanes, releases, vms = 0, number, prefix } = options;
   const workers = hosts - controlPlanes;

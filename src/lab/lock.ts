@@ -13,10 +13,13 @@ export interface LockOptions {
 
 const busy = 75;
 
-/** Seconds that everybody waits: the child that holds the lock of a killed run ends a moment after it, and on a busy machine after the next command has begun. */
+/**
+ * Seconds to wait even without `wait`. The child that holds a killed run's lock exits a moment later, which on a busy machine can be after
+ * the next command has started.
+ */
 const GRACE = 2;
 
-/** Does `work` under an exclusive flock on `file`, which is removed afterwards. A killed run holds nothing. */
+/** Runs `work` under an exclusive flock on `file`, which is removed afterwards. The lock is released if the run is killed. */
 export async function withLock<T>(file: string, options: LockOptions, work: () => Promise<T>): Promise<T> {
   const release = await takeLock(file, options);
   try {
@@ -26,7 +29,7 @@ export async function withLock<T>(file: string, options: LockOptions, work: () =
   }
 }
 
-/** The same, unless another run is at work there: then nothing is done. */
+/** Like `withLock`, but does nothing if another run holds the lock. */
 export async function unlessBusy(file: string, work: () => Promise<void>): Promise<void> {
   try {
     await withLock(file, { wait: false, what: file }, work);
@@ -35,7 +38,7 @@ export async function unlessBusy(file: string, work: () => Promise<void>): Promi
   }
 }
 
-/** The same lock for work that is no one function; resolves with what releases it. */
+/** Takes the lock for work that is not a single function, and returns the function that releases it. */
 export async function takeLock(file: string, options: LockOptions): Promise<() => Promise<void>> {
   for (let tries = 0; tries < 100; tries += 1) {
     await mkdir(dirname(file), { recursive: true });
@@ -53,8 +56,8 @@ export async function takeLock(file: string, options: LockOptions): Promise<() =
 }
 
 /**
- * The lock belongs to a child that ends with our end of its pipe. Whoever waited for a file that its holder removed has locked nothing:
- * the child sees that the name is no longer the file that it holds.
+ * A child process holds the lock, and exits when this process closes its pipe. If the previous holder removed the file during the wait, the
+ * lock is stale; the child detects this by comparing the path with its file descriptor.
  */
 async function hold(file: string, wait: boolean): Promise<'busy' | 'stale' | (() => Promise<void>)> {
   const script = '[ /proc/self/fd/3 -ef "$0" ] || exit 1; echo held; exec cat';

@@ -8,7 +8,7 @@ import { closeUplinks, openUplinks } from './uplinks.ts';
 /** Every kubelet and systemd takes some inotify instances, which all hosts share; the default of 128 is used up by about seven hosts. */
 const INOTIFY = { key: 'fs/inotify/max_user_instances', value: 8192 };
 
-/** Holds the earlier value by its key, and the `boot` that it belongs to. */
+/** Stores the original value by its key, and the boot ID that it belongs to. */
 const noteFile = (): string => join(stateRoot(), '.machine.json');
 
 const setting = async (key: string): Promise<string> => (await readFile(`/proc/sys/${key}`, 'utf8')).trim();

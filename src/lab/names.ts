@@ -1,9 +1,9 @@
 import { SlipwayError } from '../base/errors.ts';
 
-/** LAB_NAME unless the name can be part of a directory's, a unit's and a control group's name. */
+/** Throws LAB_NAME unless the name is valid in directory, unit and cgroup names. */
 export function checkName(name: string): void {
   checkWord(name, { most: 40, what: 'the name of a lab', code: 'LAB_NAME' });
-  // Its lock would be that of all labs.
+  // The lock file of a lab named `all` would be the lock of all labs.
   if (name !== 'all') return;
   throw new SlipwayError('"all" cannot be the name of a lab', {
     code: 'LAB_NAME',
@@ -12,7 +12,7 @@ export function checkName(name: string): void {
   });
 }
 
-/** LAB_LABEL unless it can be the name of a directory of a snapshot. */
+/** Throws LAB_LABEL unless the label is a valid name for a snapshot directory. */
 export function checkLabel(label: string): void {
   checkWord(label, { most: 64, what: 'the label of a snapshot', code: 'LAB_LABEL' });
 }

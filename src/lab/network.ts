@@ -6,12 +6,12 @@ import { installRules, removeRules, type Service } from './firewall.ts';
 import { hostLink } from './layout.ts';
 import type { LabHostRecord, LabRecord } from './record.ts';
 
-/** Second numbers of the 10.x networks that labs take: clear of the usual pod and Service networks. */
+/** The second octets of the 10.x networks that labs use. They avoid the usual pod and Service networks. */
 const seconds = Array.from({ length: 32 }, (_, i) => 64 + ((i + 22) % 32));
 
 /**
- * A number that no other lab has, and the first 10.x.NUMBER network, without its last number, that no route of this machine leads to.
- * Routes to 10.0.0.0/8 or most of it (a company's VPN) do not count: a lab's own, more specific route wins. LAB_NO_NETWORK when all are in use.
+ * Picks an unused lab number, and the first 10.x.NUMBER prefix that overlaps no route on this machine. Routes to 10.0.0.0/8 or a large part
+ * of it (a corporate VPN) are ignored, because the lab's more specific route wins. Throws LAB_NO_NETWORK if all are in use.
  */
 export function freeNetwork(routes: string, taken: readonly number[]): { number: number; prefix: string } {
   const networks = networksOf(routes);
@@ -27,7 +27,7 @@ export function freeNetwork(routes: string, taken: readonly number[]): { number:
   });
 }
 
-/** Whether no route of the machine leads to this /24, given without its last number. */
+/** Whether this /24, given as its first three octets, overlaps no route on this machine. */
 export function isFree(routes: string, prefix: string): boolean {
   return !meets(networksOf(routes), prefix);
 }
@@ -52,23 +52,23 @@ export async function routesOfMachine(): Promise<string> {
   return run('ip', ['-4', 'route', 'show', 'table', 'all']);
 }
 
-/** Makes what is missing of bridge, address, rules; may be run again. LAB_NO_NETWORK when the machine routes past the bridge. */
+/** Idempotently creates the bridge, its address and the rules. Throws LAB_NO_NETWORK if this machine's routing bypasses the bridge. */
 export async function networkUp(lab: LabRecord, services: readonly Service[]): Promise<void> {
   if ((await attempt('ip', ['link', 'show', lab.bridge])).exitCode !== 0) await run('ip', ['link', 'add', lab.bridge, 'type', 'bridge']);
   await run('ip', ['addr', 'replace', `${lab.gateway}/24`, 'dev', lab.bridge]);
   await run('ip', ['link', 'set', lab.bridge, 'up']);
-  await requireWayTo(lab);
-  // A host that was asked for too early is asked for again after this time, not after a second.
+  await requireRouteTo(lab);
+  // Retry ARP for a host that is still booting after 50 ms, instead of after a second.
   await writeFile(`/proc/sys/net/ipv4/neigh/${lab.bridge}/retrans_time_ms`, '50');
   await installRules(lab, services);
   // Also for an offline lab: a rejected packet fails at once, and is counted.
   await writeFile(`/proc/sys/net/ipv4/conf/${lab.bridge}/forwarding`, '1');
-  // Traffic to a Service that has no rule leaves a host by its default route; the machine must not carry it on to the outside.
+  // Traffic to a Service without a rule leaves a host by its default route, and this machine must not forward it.
   if (!(await attempt('ip', ['rule', 'show'])).stdout.includes(`iif ${lab.bridge} `)) await run('ip', ['rule', 'add', ...serviceRule(lab)]);
 }
 
-/** LAB_NO_NETWORK when another table of routes is asked before the one with the bridge, and answers: however short its route is, it wins. */
-async function requireWayTo({ name, range, bridge, hosts }: LabRecord): Promise<void> {
+/** Throws LAB_NO_NETWORK if a routing table with higher priority matches the lab's network. Its route wins even with a shorter prefix. */
+async function requireRouteTo({ name, range, bridge, hosts }: LabRecord): Promise<void> {
   const { stdout, stderr } = await attempt('ip', ['route', 'get', hosts[0]!.address]);
   if (stdout.includes(` dev ${bridge} `)) return;
   throw new SlipwayError(`this machine does not send packets for ${range} to the lab's bridge ${bridge}`, {
@@ -83,7 +83,7 @@ function serviceRule(lab: LabRecord): string[] {
   return ['iif', lab.bridge, 'to', lab.serviceCidr, 'unreachable', 'pref', '1086'];
 }
 
-/** Removes all of it, whatever of it is there. */
+/** Removes whatever exists of the lab's network. */
 export async function networkDown(lab: LabRecord): Promise<void> {
   while ((await attempt('ip', ['rule', 'del', ...serviceRule(lab)])).exitCode === 0);
   for (const host of lab.hosts) await attempt('ip', ['link', 'del', hostLink(host.machine)]);
@@ -91,12 +91,12 @@ export async function networkDown(lab: LabRecord): Promise<void> {
   await removeRules(lab);
 }
 
-/** Pulls the plug of a host's network, or puts it back. */
+/** Disconnects or reconnects a host's network link. */
 export async function setLink(host: LabHostRecord, state: 'up' | 'down'): Promise<void> {
   await run('ip', ['link', 'set', hostLink(host.machine), state]);
 }
 
-/** Whether the plug is in; undefined when the host has no link because it is off. */
+/** Whether the host's link is up. Undefined if the host is off and so has no link. */
 export async function linkIsUp(host: LabHostRecord): Promise<boolean | undefined> {
   const { exitCode, stdout } = await attempt('ip', ['link', 'show', hostLink(host.machine)]);
   return exitCode === 0 ? /[<,]UP[,>]/.test(stdout) : undefined;

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { xdgDirectory } from '../base/files.ts';
 
-/** Where labs live: hosts' disks and what was made, one directory per lab. One place for the machine, as its links and rules are the machine's. */
+/** Holds one directory per lab, with its record and its hosts' disks. The path is machine-wide, like the labs' links and firewall rules. */
 export function stateRoot(): string {
   return '/var/lib/slipway-lab';
 }
@@ -15,7 +15,7 @@ export function labLock(name: string): string {
   return join(stateRoot(), `.${name}.lock`);
 }
 
-/** Held while something is decided that concerns all labs: numbers, and settings of the machine. Taken after a lab's own lock. */
+/** Protects what all labs share: lab numbers and machine settings. Taken after a lab's own lock. */
 export function allLabsLock(): string {
   return join(stateRoot(), '.all.lock');
 }
@@ -24,7 +24,7 @@ export function hostRoot(lab: string, host: string): string {
   return join(labRoot(lab), 'hosts', host);
 }
 
-/** Where snapshots lie: their own directory each, beside the labs. */
+/** Holds one directory per snapshot, next to the labs. */
 export function snapshotsRoot(): string {
   return join(stateRoot(), '.snapshots');
 }

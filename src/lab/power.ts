@@ -12,27 +12,27 @@ export interface HostRef {
   host: string;
 }
 
-/** Power loss: every process of the host is gone at once, its disk stays. Off already is fine. */
+/** Simulates a power loss: kills all of the host's processes and keeps its disk. The host may already be off. */
 export async function powerOff(ref: HostRef): Promise<void> {
   const { lab, host } = await resolve(ref);
   await switchOff(lab, host);
 }
 
-/** Returns when the host lets the lab's user in. On already is fine. */
+/** Powers a host on, and returns when the lab user can log in. The host may already be on. */
 export async function powerOn(ref: HostRef): Promise<void> {
   const { lab, host } = await resolve(ref);
   await switchOn(lab, host);
   await waitForLogin(lab, host);
 }
 
-/** An orderly reboot, as `systemctl reboot` does it; returns when the host lets the lab's user in again. */
+/** Reboots gracefully, like `systemctl reboot`, and returns when the lab user can log in again. */
 export async function reboot(ref: HostRef): Promise<void> {
   const { lab, host } = await resolve(ref);
   await restart(lab, host);
   await waitForLogin(lab, host);
 }
 
-/** Stops every process of the host where it stands; its kernel still answers, so connections hang instead of breaking. LAB_HOST_OFF. */
+/** Freezes all of the host's processes. The kernel still responds, so connections hang instead of breaking. Throws LAB_HOST_OFF. */
 export async function pause(ref: HostRef): Promise<void> {
   await setFrozen(ref, true);
 }
@@ -41,7 +41,7 @@ export async function resume(ref: HostRef): Promise<void> {
   await setFrozen(ref, false);
 }
 
-/** Pulls the network plug: no packet passes in either direction. LAB_HOST_OFF. */
+/** Disconnects the host from the network, in both directions. Throws LAB_HOST_OFF. */
 export async function cutOff(ref: HostRef): Promise<void> {
   const { host } = await running(ref);
   await setLink(host, 'down');

@@ -4,7 +4,7 @@ import { SlipwayError } from '../base/errors.ts';
 import { run } from './command.ts';
 import { requireVmMachine } from './vm.ts';
 
-/** What the lab calls, and the Debian package that has it. */
+/** The programs and files that the lab needs, with the Debian package of each. */
 const programs: readonly { needs: string; package: string }[] = [
   { needs: 'mmdebstrap', package: 'mmdebstrap' },
   { needs: 'systemd-nspawn', package: 'systemd-container' },
@@ -26,7 +26,7 @@ export interface Kinds {
   vms?: boolean;
 }
 
-/** Debian packages that the lab needs and this machine has not. */
+/** The Debian packages that the lab needs and that are missing on this machine. */
 export async function labPrerequisites({ vms = false }: Kinds = {}): Promise<{ missing: string[] }> {
   const missing = await Promise.all([...programs, ...(vms ? ofVms : [])].map(async (p) => ((await found(p.needs)) ? [] : [p.package])));
   return { missing: [...new Set(missing.flat())] };
@@ -43,7 +43,7 @@ export async function installPrerequisites(onProgress: (text: string) => void = 
   await run('apt-get', ['install', '--yes', '--quiet', '--no-install-recommends', ...missing], { env });
 }
 
-/** LAB_NOT_LINUX, LAB_NOT_ROOT, LAB_VM_UNSUPPORTED or LAB_PREREQUISITES when this machine cannot hold a lab. */
+/** Throws LAB_NOT_LINUX, LAB_NOT_ROOT, LAB_VM_UNSUPPORTED or LAB_PREREQUISITES if this machine cannot run a lab. */
 export async function requireMachine(kinds: Kinds = {}): Promise<void> {
   requireRoot();
   if (kinds.vms === true) requireVmMachine();
@@ -56,7 +56,7 @@ export async function requireMachine(kinds: Kinds = {}): Promise<void> {
   });
 }
 
-/** LAB_NOT_LINUX or LAB_NOT_ROOT: all that touches a lab needs both. */
+/** Throws LAB_NOT_LINUX or LAB_NOT_ROOT. Every operation on a lab needs Linux and root. */
 export function requireRoot(): void {
   if (process.platform !== 'linux') {
     throw new SlipwayError('the lab makes its hosts with systemd-nspawn, which is only on Linux', {

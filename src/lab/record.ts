@@ -8,14 +8,14 @@ import { formats, refuseNewer } from '../formats/versions.ts';
 import { checkName } from './names.ts';
 import { labRoot, stateRoot } from './paths.ts';
 
-/** What `up` notes before it makes anything, so that `down` finds all of it after any interruption. */
+/** Written by `up` before it creates anything, so that `down` can find everything after an interruption. */
 export interface LabRecord {
   format: 1;
   name: string;
-  /** `making` until every host has answered. */
+  /** `making` until every host accepts SSH logins. */
   state: 'making' | 'up';
   createdAt: string;
-  /** The third number of the lab's 10.x network, and part of the names of its links. */
+  /** The third octet of the lab's 10.x network, and part of its link names. */
   number: number;
   range: string;
   gateway: string;
@@ -31,7 +31,7 @@ export interface LabRecord {
   /** Files written into `directory`, with the sha256 of what was written. */
   files: Record<string, string>;
   user: string;
-  /** What its images have beside the usual ones, sorted. */
+  /** Additional packages in its images, sorted. */
   packages?: readonly string[];
   /** The snapshot that it was made from. */
   from?: string;
@@ -43,13 +43,13 @@ export interface LabHostRecord {
   address: string;
   release: string;
   roles: readonly Role[];
-  /** The name of the nspawn machine; its link on this side is `vb-` and this. */
+  /** The nspawn machine name. Its link on this machine has the prefix `vb-`. */
   machine: string;
   /** The directory of its image. */
   image: string;
   /** A virtual machine instead of a container. */
   vm?: boolean;
-  /** Directories of snapshots that lie over the image, the topmost first; none: it was made from the image. */
+  /** Snapshot directories that are layered over the image, topmost first. Absent if the host was created directly from the image. */
   layers?: readonly string[];
 }
 

@@ -7,7 +7,10 @@ import { checkLabel } from './names.ts';
 import { snapshotRoot, snapshotsRoot } from './paths.ts';
 import type { LabRecord } from './record.ts';
 
-/** A stopped lab that was kept: below its directory `hosts/NAME/{upper,var}`, `ssh` (the lab's keys) and `files` (of the lab's directory). */
+/**
+ * A saved copy of a stopped lab. Its directory contains `hosts/NAME/{upper,var}`, `ssh` (the lab's keys) and `files` (from the lab's
+ * directory).
+ */
 export interface SnapshotRecord {
   format: 1;
   label: string;

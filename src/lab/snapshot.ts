@@ -23,8 +23,9 @@ export interface LabSnapshotOptions {
 }
 
 /**
- * Shuts the hosts of a lab down, keeps their disks, the lab's keys, the cluster file, the lock file and the state directory under a label, and
- * switches the hosts on again. Errors: LAB_SNAPSHOT_EXISTS, LAB_NAME, LAB_LABEL, LAB_UNKNOWN, LAB_INCOMPLETE, LAB_HOST_STUCK, LAB_BUSY, and those of the machine and of the cluster file.
+ * Shuts down a lab's hosts, saves their disks, the lab's keys, the cluster file, the lock file and the state directory under a label, and
+ * powers the hosts on again. Errors: LAB_SNAPSHOT_EXISTS, LAB_NAME, LAB_LABEL, LAB_UNKNOWN, LAB_INCOMPLETE, LAB_HOST_STUCK, LAB_BUSY, and
+ * those of `requireMachine` and `loadCluster`.
  */
 export async function labSnapshot({ name = 'lab', label, onProgress = () => undefined }: LabSnapshotOptions): Promise<SnapshotRecord> {
   checkName(name);
@@ -47,7 +48,7 @@ export async function labSnapshot({ name = 'lab', label, onProgress = () => unde
   );
 }
 
-/** Written beside its place and moved there whole. */
+/** Writes the snapshot to a temporary directory, and renames it when it is complete. */
 async function keep(lab: LabRecord, label: string, files: readonly string[]): Promise<SnapshotRecord> {
   const place = snapshotRoot(label);
   const partial = `${place}.partial`;
@@ -85,7 +86,7 @@ export interface LabSnapshotStatus {
   hosts: readonly string[];
   /** Bytes on this machine's disk. */
   bytes: number;
-  /** Labs whose hosts stand on it. */
+  /** The labs whose hosts use it as a layer. */
   usedBy: readonly string[];
 }
 
@@ -98,22 +99,22 @@ export async function labSnapshots(): Promise<LabSnapshotStatus[]> {
       ...{ label, lab: lab.name, createdAt },
       hosts: lab.hosts.map(({ name }) => name),
       bytes: Number((await run('du', ['--summarize', '--block-size=1', snapshotRoot(label)])).split(/\s/)[0]),
-      usedBy: labs.filter((each) => standsOn(each, label)).map((each) => each.name),
+      usedBy: labs.filter((each) => dependsOnSnapshot(each, label)).map((each) => each.name),
     })),
   );
 }
 
-/** Removes a snapshot. Errors: LAB_SNAPSHOT_UNKNOWN, LAB_SNAPSHOT_IN_USE while hosts of a lab, or another snapshot, stand on it. */
+/** Removes a snapshot. Errors: LAB_SNAPSHOT_UNKNOWN, and LAB_SNAPSHOT_IN_USE if a lab or another snapshot depends on it. */
 export async function removeSnapshot(label: string): Promise<void> {
   checkLabel(label);
   await requireMachine();
   await withLock(snapshotLock(label), { wait: false, what: `snapshot "${label}"` }, async () => {
     const partial = `${snapshotRoot(label)}.partial`;
-    // Labs are announced under this lock: none can begin to stand on it meanwhile.
+    // New labs are recorded under this lock, so none can start to use the snapshot meanwhile.
     await withLock(allLabsLock(), { wait: true, what: 'all labs' }, async () => {
       await requireSnapshot(label);
-      const labs = (await readRecords()).filter((lab) => standsOn(lab, label)).map(({ name }) => `lab "${name}"`);
-      const others = (await readSnapshots()).filter(({ lab }) => standsOn(lab, label)).map((other) => `snapshot "${other.label}"`);
+      const labs = (await readRecords()).filter((lab) => dependsOnSnapshot(lab, label)).map(({ name }) => `lab "${name}"`);
+      const others = (await readSnapshots()).filter(({ lab }) => dependsOnSnapshot(lab, label)).map((other) => `snapshot "${other.label}"`);
       if (labs.length + others.length > 0) throw inUse(label, [...labs, ...others]);
       await rename(snapshotRoot(label), partial);
     });
@@ -121,7 +122,7 @@ export async function removeSnapshot(label: string): Promise<void> {
   });
 }
 
-/** Removes what killed runs left of snapshots; those that another run is making stay. */
+/** Removes partial snapshots that killed runs left behind, except those that another run is creating. */
 export async function removePartialSnapshots(): Promise<void> {
   for (const name of await readdir(snapshotsRoot()).catch(() => [])) {
     const label = /^(.+)\.partial$/.exec(name)?.[1];
@@ -130,7 +131,7 @@ export async function removePartialSnapshots(): Promise<void> {
   }
 }
 
-const standsOn = (lab: LabRecord, label: string): boolean =>
+const dependsOnSnapshot = (lab: LabRecord, label: string): boolean =>
   lab.hosts.some(({ layers = [] }) => layers.some((layer) => layer.startsWith(`${snapshotRoot(label)}/`)));
 
 function exists(label: string): SlipwayError {

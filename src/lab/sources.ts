@@ -12,15 +12,18 @@ export interface AptSource {
   components: readonly string[];
 }
 
-/** What hosts of labs are made from: the mirror in SLIPWAY_LAB_MIRROR, or else as `debianSources`. */
+/** The apt sources for lab hosts: the mirror in SLIPWAY_LAB_MIRROR, or else `debianSources`. */
 export async function labSources(): Promise<AptSource[]> {
   const uri = process.env['SLIPWAY_LAB_MIRROR'];
   return uri ? [{ uri, suite: 'stable', components: ['main'] }] : debianSources(join(imageRoot(), 'sources.json'));
 }
 
-/** The Debian archives among this machine's own apt sources, as apt itself reads them; LAB_NO_MIRROR when there are none. The answer is kept in the file `memory`. */
+/**
+ * The Debian repositories among this machine's apt sources, as apt reports them. The result is cached in the file `memory`. Throws
+ * LAB_NO_MIRROR if there are none.
+ */
 export async function debianSources(memory: string): Promise<AptSource[]> {
-  // apt takes most of a second to say what changes once a year.
+  // Querying apt takes almost a second, and the result rarely changes.
   const stamp = await stampOfApt();
   const remembered = await readFile(memory, 'utf8').then(
     (text) => JSON.parse(text) as { stamp: string; sources: AptSource[] },
@@ -80,7 +83,7 @@ export function rewriteSources(sources: readonly AptSource[], release: string): 
   return [...new Set(lines)];
 }
 
-/** What a host needs of this machine's apt settings to reach the same mirror, from `apt-config dump`: the proxy, and whether dates are believed. */
+/** The apt settings that a host needs to reach the same mirror, from `apt-config dump`: the proxy, retries and date checks. */
 export function parseAptOptions(dump: string): string[] {
   const names = /^Acquire::(?:https?::Proxy(?:::[^ ]+)?|Check-Valid-Until|Check-Date|Retries) "[^"]+";$/;
   return dump.split('\n').flatMap((line) => (names.test(line) ? [line.slice(0, -1)] : []));

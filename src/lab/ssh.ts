@@ -11,7 +11,7 @@ export interface RemoteOptions {
   onLine?: ((line: string) => void) | undefined;
 }
 
-/** The words before a remote command: the lab's own key and host keys, nothing of the user's configuration. */
+/** The ssh arguments before a remote command. They use the lab's key and known_hosts, and ignore the user's SSH configuration. */
 export function sshArguments(lab: LabRecord, host: LabHostRecord, user: string): string[] {
   const directory = join(labRoot(lab.name), 'ssh');
   const options = {
@@ -21,7 +21,7 @@ export function sshArguments(lab: LabRecord, host: LabHostRecord, user: string):
     GlobalKnownHostsFile: '/dev/null',
     StrictHostKeyChecking: 'yes',
     ConnectTimeout: '20',
-    // The default resists quantum computers, and takes ten times the processor.
+    // The default post-quantum key exchange takes ten times as much CPU time.
     KexAlgorithms: 'curve25519-sha256',
     LogLevel: 'ERROR',
   };
@@ -34,8 +34,9 @@ export async function onHost(lab: LabRecord, host: LabHostRecord, options: Remot
 }
 
 /**
- * Logs in as the lab's user and out again: undefined, or why it failed. Looks for sshd's greeting first, which costs nothing while the host starts; but a
- * host that has taken the connection is waited for: on a slow one each that is given up keeps an sshd busy, until it lets nobody in any more.
+ * Tests a login as the lab user, and returns why it failed, or undefined. It checks for the SSH banner first, which is cheap while the host
+ * boots. Once connected it waits long, because on a slow host each abandoned connection keeps an sshd process busy, until sshd refuses all
+ * logins.
  */
 export async function login(lab: LabRecord, host: LabHostRecord): Promise<string | undefined> {
   if (!(await greets(host.address, { connectMs: 200, greetMs: 30_000 }))) return 'sshd does not answer';
@@ -43,7 +44,7 @@ export async function login(lab: LabRecord, host: LabHostRecord): Promise<string
   return result.exitCode === 0 ? undefined : lastLines(result.stderr, 1);
 }
 
-/** Whether an SSH server answers at the address within the time: until it takes the connection, and then until it greets. */
+/** Whether an SSH server accepts a connection within `connectMs`, and then sends its banner within `greetMs`. */
 export async function greets(address: string, { connectMs = 1000, greetMs = 1000 } = {}): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host: address, port: 22 });

@@ -8,7 +8,7 @@ import { greets } from './ssh.ts';
 
 export interface LabStatus {
   name: string;
-  /** `incomplete`: an `up` is at work, or was killed; `lab up` begins again and `lab down` removes it. */
+  /** `incomplete`: an `up` is running or was killed. `lab up` starts over, and `lab down` removes the lab. */
   state: 'up' | 'incomplete';
   createdAt: string;
   directory: string;
@@ -33,7 +33,7 @@ export interface LabHostStatus {
   memoryBytes: number | undefined;
 }
 
-/** Every lab of this machine, or the one with this name: what was made, and what each host is doing now. No lab is an empty list. */
+/** The settings and current host states of all labs on this machine, or of the named one. Empty if there is no such lab. */
 export async function labStatus(options: { name?: string } = {}): Promise<LabStatus[]> {
   const records = options.name === undefined ? await readRecords() : [await readRecord(options.name)].filter((r) => r !== undefined);
   return Promise.all(
@@ -47,7 +47,7 @@ export async function labStatus(options: { name?: string } = {}): Promise<LabSta
         directory,
         range,
         offline,
-        // Without its rules, as a killed `down` leaves it, nothing was counted.
+        // A killed `down` may have removed the rules, and their counters with them.
         refused: await refusedPackets(record).catch(() => []),
         user,
         hosts,

@@ -1,15 +1,15 @@
 import { sh, type Shell } from '../base/quote.ts';
 import { scriptOf } from '../base/scripts.ts';
 
-/** What runs as a host. */
+/** The commands that run a host. */
 export interface Power {
-  /** Shell text that is run once, in a mount namespace of the host's own: nothing stays mounted when it is killed. */
+  /** Shell text that is run once, in the host's own mount namespace, so that nothing stays mounted if the host is killed. */
   prepare: Shell;
   /** Shell text that is run before each start. */
   begin: Shell;
-  /** Ends when the host does: with 133 when it wants to be started again, which is nspawn's way to say so. */
+  /** Exits when the host stops. As with nspawn, exit code 133 requests a restart. */
   command: readonly string[];
-  /** As how many hosts it counts when this machine's processors are short. */
+  /** The host's CPU weight under contention, where a container has 1. */
   weight: number;
 }
 
@@ -24,8 +24,8 @@ export interface SupervisorOptions {
 }
 
 /**
- * The shell script that is the power supply of one host: it ends when the host is switched off and starts it again when it reboots.
- * It runs in a mount namespace and in a cgroup of its own, by which everything of the host is found again.
+ * The shell script that supervises one host: it exits when the host powers off, and restarts the host when it reboots. It runs in its own
+ * mount namespace and cgroup, through which all of the host's processes can be found.
  */
 export function supervisorScript(options: SupervisorOptions): string {
   const prepare = `

@@ -1,7 +1,7 @@
 import { programOf } from '../base/scripts.ts';
 
 /**
- * A program that does not wait until the disk has what it and its children write. A lab host that loses its power loses nothing by that: what it
- * wrote is in this machine's memory.
+ * Wraps a command so that it and its children skip waiting for disk syncs. A lab host loses no data when it is powered off, because its
+ * writes are in this machine's page cache.
  */
 export const unsynced = (command: readonly string[]): string[] => ['perl', '-e', programOf('lab/unsynced.pl'), '--', ...command];

@@ -9,7 +9,7 @@ import type { DiskOptions } from './disk.ts';
 import { remove } from './down.ts';
 import { copyFiles, refuseForeignFiles, restoreFiles, writeFiles } from './files.ts';
 import { isDirectory } from './fs.ts';
-import { diskFrom, keysFrom, recordFrom, refuseTwins, requireLayers } from './from-snapshot.ts';
+import { diskFrom, keysFrom, recordFrom, refuseAddressConflict, requireLayers } from './from-snapshot.ts';
 import { switchOn, waitForLogin } from './host.ts';
 import { image } from './image.ts';
 import type { ImageKind } from './image.ts';
@@ -27,31 +27,31 @@ import { readSnapshots, requireSnapshot } from './snapshot-record.ts';
 import type { SnapshotRecord } from './snapshot-record.ts';
 
 export interface LabUpOptions {
-  /** Default `lab`. Several labs live side by side. */
+  /** Default `lab`. Several labs can exist at once. */
   name?: string;
   /** How many hosts in all, control planes included; default 3. */
   hosts?: number;
   /** Default 1; these also run etcd. */
   controlPlanes?: number;
-  /** How many of them, the last ones, are virtual machines with a kernel of their own; the others are containers. Default 0. */
+  /** How many hosts, counted from the last, are virtual machines with their own kernel. The others are containers. Default 0. */
   vms?: number | 'all';
-  /** No way out of the lab's own network, as in an air-gapped hall. */
+  /** No outbound access from the lab's network, as in an air-gapped site. */
   offline?: boolean;
   /** Hosts reach the package mirror and the name servers, but no other public address. */
   mirrorOnly?: boolean;
   /** Private or link-local networks that hosts may reach, in CIDR notation. Replaces the list of an existing lab or a snapshot. */
   allow?: readonly string[];
-  /** Debian releases, one for each host; the last one counts for the rest. Default bookworm. */
+  /** Debian releases, one per host. The last one applies to the remaining hosts. Default bookworm. */
   releases?: readonly string[];
-  /** Debian packages that all hosts have from the start. Each choice of them is an image of its own, which is made once. */
+  /** Debian packages to preinstall on all hosts. Each set of packages gets its own image, which is built once. */
   packages?: readonly string[];
-  /** The label of a snapshot whose hosts, addresses and files it gets; nothing else of what the hosts are can be chosen then. */
+  /** The label of a snapshot that supplies the hosts, addresses and files. The hosts cannot be configured further in that case. */
   from?: string;
   /** Where cluster.yaml, known_hosts and the key are written; default the current directory. */
   directory?: string;
-  /** Who logs in, default root. Anyone else gets sudo. */
+  /** The SSH user, default root. Any other user gets sudo. */
   user?: string;
-  /** What sudo asks `user` for; undefined: nothing. */
+  /** The sudo password of `user`. If undefined, sudo needs none. */
   sudoPassword?: string;
   onProgress?: (text: string) => void;
 }
@@ -68,10 +68,13 @@ export interface Lab {
 }
 
 /**
- * Makes a lab, or switches on what is off of one that exists and writes its missing files again. Returns when the user can log in to every host.
- * What a killed `up` left of this lab is removed first. Errors: LAB_EXISTS when it exists with other hosts, LAB_FILE_EXISTS rather than
- * overwrite a file that is not the lab's, LAB_BUSY, LAB_NAME, LAB_SIZE, LAB_RELEASE, LAB_PACKAGE, LAB_USER, LAB_NOT_ROOT, LAB_NOT_LINUX, LAB_PREREQUISITES, LAB_NO_MIRROR,
- * LAB_NO_NETWORK, LAB_IMAGE_FAILED, LAB_HOST_SILENT, LAB_COMMAND_FAILED; from a snapshot LAB_SNAPSHOT_UNKNOWN, LAB_SNAPSHOT_IN_USE, LAB_SNAPSHOT_BROKEN.
+ * Creates a lab. For an existing lab, powers on stopped hosts and restores missing files. Returns when the user can log in to every host.
+ * The remains of a killed `up` are removed first.
+ *
+ * Errors: LAB_EXISTS if the lab exists with other hosts, LAB_FILE_EXISTS if an unrelated file would be overwritten, LAB_BUSY, LAB_NAME,
+ * LAB_SIZE, LAB_RELEASE, LAB_PACKAGE, LAB_USER, LAB_NOT_ROOT, LAB_NOT_LINUX, LAB_PREREQUISITES, LAB_NO_MIRROR, LAB_NO_NETWORK,
+ * LAB_IMAGE_FAILED, LAB_HOST_SILENT, LAB_COMMAND_FAILED. With a snapshot, also LAB_SNAPSHOT_UNKNOWN, LAB_SNAPSHOT_IN_USE,
+ * LAB_SNAPSHOT_BROKEN.
  */
 export async function labUp(options: LabUpOptions = {}): Promise<Lab> {
   const { name = 'lab' } = options;
@@ -117,14 +120,14 @@ async function make(name: string, options: LabUpOptions): Promise<LabRecord> {
   return complete(record, await writeFiles(record));
 }
 
-/** A lab whose hosts go on where those of the snapshot were stopped. */
+/** Creates a lab whose hosts boot from the disks of a snapshot. */
 async function makeFrom(snapshot: SnapshotRecord, name: string, options: LabUpOptions): Promise<LabRecord> {
   const { onProgress = () => undefined } = options;
   const directory = resolve(options.directory ?? '.');
   await refuseForeignFiles(directory, snapshot.files);
   await requireLayers(snapshot);
   const record = await announce(async () => {
-    await refuseTwins(snapshot);
+    await refuseAddressConflict(snapshot);
     const own = { name, directory, directoryMade: !(await isDirectory(directory)), createdAt: new Date().toISOString() };
     return withAccess(recordFrom(snapshot, own), options);
   });
@@ -148,7 +151,7 @@ async function complete(record: LabRecord, files: LabRecord['files']): Promise<L
   return up;
 }
 
-/** Writes down what will be made before any of it is; whatever is decided about it is decided while no other lab is. */
+/** Writes the lab's record before anything is created. `decide` runs under the lock of all labs. */
 async function announce(decide: () => Promise<LabRecord>): Promise<LabRecord> {
   return withLock(allLabsLock(), { wait: true, what: 'all labs' }, async () => {
     const record = await decide();
@@ -158,7 +161,7 @@ async function announce(decide: () => Promise<LabRecord>): Promise<LabRecord> {
   });
 }
 
-/** With a number and a network that nobody has. */
+/** A record with an unused lab number and network. */
 async function newRecord(
   options: LabUpOptions & { name: string; directory: string },
   images: ReadonlyMap<string, string>,
@@ -188,7 +191,7 @@ async function newRecord(
   };
 }
 
-/** A lab that was made before: its hosts go on, also after the machine itself was restarted. */
+/** Starts the hosts of an existing lab, also after this machine has rebooted. */
 async function again(record: LabRecord, options: LabUpOptions): Promise<LabRecord> {
   const same = (host: ImageKind & { name: string }): string => `${host.name} ${imageKey(host)}`;
   const asked = [options.hosts, options.controlPlanes, options.releases, options.vms].every((each) => each === undefined)
@@ -245,7 +248,7 @@ function checkUser(user: string): void {
   });
 }
 
-/** Debian Policy, 5.6.1: mmdebstrap would take anything else for a file or a pattern. */
+/** Debian Policy, 5.6.1. mmdebstrap would treat any other name as a file or a pattern. */
 function checkPackage(name: string): void {
   if (/^[a-z0-9][a-z0-9+.-]+$/.test(name)) return;
   throw new SlipwayError(`"${name}" is not a Debian package name`, {

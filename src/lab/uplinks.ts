@@ -1,5 +1,5 @@
-// Replies to lab hosts arrive on this machine's own interfaces, which must forward them. net.ipv4.ip_forward would make the machine a router for its
-// neighbors, so forwarding is enabled per interface instead, behind a rule that drops everything but replies.
+// Replies to lab hosts arrive on this machine's own interfaces, which must forward them. net.ipv4.ip_forward would make the machine a
+// router for its neighbors, so forwarding is enabled per interface instead, behind a rule that drops everything but replies.
 import { readFile, writeFile } from 'node:fs/promises';
 import { unlessMissing } from '../base/files.ts';
 import { run } from './command.ts';
@@ -12,7 +12,10 @@ const forwardingOf = (device: string): string => `/proc/sys/net/ipv4/conf/${devi
 
 const isOff = async (device: string): Promise<boolean> => (await readFile(forwardingOf(device), 'utf8')).trim() === '0';
 
-/** Lets every interface that has a route forward replies. One that forwards already is left as its owner set it up. The caller holds the lock of all labs. */
+/**
+ * Lets every interface that has a route forward replies. One that forwards already is left as its owner set it up. The caller holds the
+ * lock of all labs.
+ */
 export async function openUplinks(): Promise<void> {
   const routes = await run('ip', ['-4', 'route', 'show', 'table', 'all', 'type', 'unicast']);
   for (const device of new Set([...routes.matchAll(/ dev (\S+)/g)].map(([, name]) => name!))) {
@@ -24,7 +27,10 @@ export async function openUplinks(): Promise<void> {
   }
 }
 
-/** Undoes `openUplinks` after the last lab. If other software, such as Docker, has enabled forwarding for the whole machine since, it stays enabled. */
+/**
+ * Undoes `openUplinks` after the last lab. If other software, such as Docker, has enabled forwarding for the whole machine since, it stays
+ * enabled.
+ */
 export async function closeUplinks(): Promise<void> {
   const deletions = await deletionsOf(OWNER, 'filter');
   if (await isOff('all')) for (const rule of deletions) await unlessMissing(writeFile(forwardingOf(/ -i (\S+)/.exec(rule)![1]!), '0'));

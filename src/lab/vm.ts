@@ -13,14 +13,14 @@ import type { Power } from './supervisor.ts';
 const MEMORY_MIB = 3072;
 const PROCESSORS = 2;
 
-/** Milliseconds until a kernel without a disk has given up; emulated, it takes some seconds. */
-const TRIAL_MS = 30_000;
+/** The time limit for the KVM test boot, in milliseconds. Even under emulation, a kernel without a disk panics within seconds. */
+const SMOKE_TEST_MS = 30_000;
 
 export type Accelerator = 'kvm' | 'tcg';
 
 export interface VmOptions {
   accelerator: Accelerator;
-  /** The host's own directory, with `disk.img`. */
+  /** The host's directory, which contains `disk.img`. */
   directory: string;
   kernel: string;
   initrd: string;
@@ -28,7 +28,7 @@ export interface VmOptions {
   bridge: string;
 }
 
-/** A host that is a virtual machine: QEMU with a kernel, a disk and a clock of its own, on a tap of the lab's bridge. */
+/** Runs a host as a QEMU virtual machine with its own kernel, disk and clock, on a tap device of the lab's bridge. */
 export function vmPower({ accelerator, directory, kernel, initrd, machine, bridge }: VmOptions): Power {
   const link = hostLink(machine);
   return {
@@ -40,7 +40,7 @@ ip link set ${link} master ${bridge} up`,
       ...['qemu-system-x86_64', '-name', machine, '-nodefaults', '-no-user-config', '-display', 'none', '-serial', 'stdio'],
       ...processor(accelerator),
       ...['-smp', String(PROCESSORS), '-m', String(MEMORY_MIB)],
-      // A loss of power takes what the guest has not written; what it has written is safe with this machine, which goes on.
+      // A simulated power loss discards only what the guest has not written. Its writes are safe, because this machine keeps running.
       ...['-drive', `file=${directory}/disk.img,if=virtio,format=raw,cache=unsafe,discard=unmap`],
       ...[
         '-netdev',
@@ -51,37 +51,39 @@ ip link set ${link} master ${bridge} up`,
       ...['-device', 'virtio-rng-pci', '-kernel', kernel, '-initrd', initrd],
       ...['-append', ['root=/dev/vda rw console=ttyS0 net.ifnames=0', ...(accelerator === 'tcg' ? EMULATED : [])].join(' ')],
     ],
-    // Emulation has one thread, and is too slow for the time limits of Kubernetes when it has to share its core.
+    // Emulation is single-threaded, and too slow for Kubernetes timeouts if it has to share its core.
     weight: accelerator === 'tcg' ? 16 : 1,
   };
 }
 
-/** Kernel parameters that spare an emulated processor work of which no program knows (Documentation/admin-guide/kernel-parameters.txt of Linux). */
+/**
+ * Kernel parameters that save an emulated CPU work, without affecting programs (Linux, Documentation/admin-guide/kernel-parameters.txt).
+ */
 const EMULATED = [
-  // Else every look at the clock, of which Go takes very many, is a system call and an emulated device.
+  // Otherwise each of Go's many clock reads is a system call and an access to an emulated device.
   'tsc=reliable',
   // Code that has the same address in every process is translated once.
   'norandmaps',
-  // Pages are cleared word by word.
+  // Emulation zeroes pages slowly, word by word.
   'init_on_alloc=0',
   'cryptomgr.notests',
   'nowatchdog',
 ];
 
 /**
- * Emulated, the wide instructions that programs choose where they see them take twice the time of plain ones. And processors take turns in one thread: with
- * a thread each (QEMU 7.2) a kernel that rewrites its own code, as it does for modules and control groups, hangs now and then.
+ * Emulation uses a basic CPU model, because the vector instructions that programs would otherwise choose take twice as long. All CPUs share
+ * one thread: with one thread each (QEMU 7.2), the kernel sometimes hangs when it patches its own code, as it does for modules and cgroups.
  */
 const processor = (accelerator: Accelerator): string[] =>
   accelerator === 'kvm' ? ['-accel', 'kvm', '-cpu', 'host'] : ['-accel', 'tcg,thread=single', '-cpu', 'qemu64'];
 
-/** Locally administered, in the range that QEMU's documentation names. */
+/** A locally administered MAC address, in the range that QEMU's documentation uses. */
 function macOf(machine: string): string {
   const [a, b, c] = createHash('sha256').update(machine).digest();
   return ['52', '54', '00', ...[a!, b!, c!].map((byte) => byte.toString(16).padStart(2, '0'))].join(':');
 }
 
-/** The kernel of an image with its first root file system. */
+/** The kernel and initrd of an image. */
 export async function kernelOf(image: string): Promise<{ kernel: string; initrd: string }> {
   const names = await readdir(join(image, 'boot'));
   const kernel = names.find((name) => name.startsWith('vmlinuz-'))!;
@@ -89,8 +91,8 @@ export async function kernelOf(image: string): Promise<{ kernel: string; initrd:
 }
 
 /**
- * KVM where a kernel really boots with it: the device may be there, and stop at an instruction that it cannot emulate. Found out once for each boot
- * of this machine.
+ * Chooses KVM only if a kernel really boots with it: /dev/kvm may exist and still fail on an instruction that it cannot emulate. The result
+ * is cached until this machine reboots.
  */
 export async function accelerator(image: string): Promise<Accelerator> {
   if (!existsSync('/dev/kvm')) return 'tcg';
@@ -104,15 +106,15 @@ export async function accelerator(image: string): Promise<Accelerator> {
   });
 }
 
-/** Without a disk a kernel comes as far as looking for one, and panics. */
+/** A kernel without a disk boots as far as mounting the root file system, and then panics. */
 async function bootsWithKvm(kernel: string): Promise<boolean> {
   const args = [...processor('kvm'), '-nodefaults', '-no-user-config', '-display', 'none', '-serial', 'stdio', '-m', '512', '-no-reboot'];
   const boot = ['-kernel', kernel, '-append', 'console=ttyS0 panic=-1'];
-  const { stdout } = await attempt('timeout', ['--kill-after=1', String(TRIAL_MS / 1000), 'qemu-system-x86_64', ...args, ...boot]);
+  const { stdout } = await attempt('timeout', ['--kill-after=1', String(SMOKE_TEST_MS / 1000), 'qemu-system-x86_64', ...args, ...boot]);
   return stdout.includes('Unable to mount root fs');
 }
 
-/** LAB_VM_UNSUPPORTED where the lab cannot make such hosts. */
+/** Throws LAB_VM_UNSUPPORTED if this machine cannot run lab virtual machines. */
 export function requireVmMachine(): void {
   if (process.arch === 'x64') return;
   throw new SlipwayError(`lab virtual machines require amd64, and this machine is ${process.arch}`, {

@@ -1,121 +1,140 @@
-import type { ManifestSpec } from '../components/component.ts';
-import { coredns } from '../components/coredns.ts';
-import { declarations, unwanted, type Declared } from '../components/declare.ts';
+import type { Addon } from '../addons/addon.ts';
+import { catalog } from '../addons/catalog/index.ts';
+import { addonComponents } from '../addons/components.ts';
 import { API_SERVER_UNIT, kubeApiserver } from '../components/kube-apiserver.ts';
 import { kubeProxy, PROXY_UNIT } from '../components/kube-proxy.ts';
-import { metricsServer } from '../components/metrics-server.ts';
-import { controlPlanes, isControlPlane, isNode } from '../components/topology.ts';
+import { controlPlanes, isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import { wantedDigest } from '../engine/plan.ts';
-import { OPERATOR, type Desired, type StepId } from '../engine/step.ts';
-import type { CertificateSpec } from '../pki/types.ts';
+import { shortDigestOf } from '../engine/plan.ts';
+import type { Desired, StepId } from '../engine/step.ts';
 import { nodesFrom, registeredNodes } from '../view/nodes.ts';
-import { appliedObjects } from '../view/objects.ts';
-import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
-import { API_READY, hasUnit, serves } from './rollout/turn.ts';
+import { builtIns, enabledBuiltIns, hostFor, setOf, textOf, type BuiltIn } from './addons/built-in.ts';
+import { inventoryOf, prunings } from './addons/compare.ts';
+import { applyStep, concernOf, pruneStep } from './addons/steps.ts';
+import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { dropUnreadable } from './foreign/objects.ts';
-import { afterCanary } from './steps/canary.ts';
+import { helmSteps } from './helm.ts';
+import { certificateState } from './issue-certificates.ts';
+import { observerOf } from './observer.ts';
+import { API_READY, hasUnit, serves } from './rollout/turn.ts';
+import { awaitedImages } from './runtime.ts';
 import { recordedOf } from './steps/drift.ts';
 import { installOn, stepsOf } from './steps/install.ts';
-import { certificateState, referenceState } from './issue-certificates.ts';
-import { applyManifest, manifestDigest, objectsIn, previewManifest, removeService, withNewPods } from './steps/manifests.ts';
-import { observerOf } from './nodes.ts';
-import { awaitedImages } from './runtime.ts';
-import { changedBy, editsOf, editText } from './steps/ownership.ts';
-import { addonStep, apiStep, identityStep, kubeletUpStep, revivedStep, servesStep, unitStep } from './steps/step-ids.ts';
+import { addonStep, apiStep, identityStep, kubeletUpStep, expiredRestartStep, healthyStep, unitStep } from './steps/step-ids.ts';
 
 export const addons: Phase<Context> = {
   id: 'addons',
   title: 'Cluster services',
-  summary: 'Applies the components’ in-cluster objects: RBAC, CoreDNS, metrics-server.',
+  summary: 'Applies the RBAC permissions of the components and the built-in add-ons, and removes add-ons that were disabled.',
   plan(context) {
     const observer = observerOf(context);
     if (!observer) return [];
-    const applied = inCluster(context);
-    const configMaps = applied.flatMap(({ declaration: { manifests = [] } }) =>
-      manifests.flatMap(({ template, data }) => objectsIn(context.render(template, data)).filter(({ kind }) => kind === 'ConfigMap')),
-    );
-    const unreadable = dropUnreadable(context, observer, configMaps);
-    const work = [...unreadable, ...applied.flatMap((one) => application(context, one)), ...withdrawals(context)];
+    const enabled = enabledBuiltIns(context);
+    const objects = enabled.flatMap((one) => setOf(context, one).entries.map(({ object }) => object));
+    const work = [
+      ...dropUnreadable(context, observer, objects),
+      ...[...new Set(enabled.map(({ addon }) => addon))].flatMap((addon) => addonSteps(context, addon)),
+      ...pruneSteps(context),
+    ];
     const hosts = controlPlanes(context.cluster).filter(({ name }) => name === observer.name || work.some(({ host }) => host === name));
-    return [...hosts.map((host) => onceReady(context, host, work)), ...work];
+    return [...hosts.map((host) => apiReadyStep(context, host, work)), ...work, ...helmSteps(context)];
   },
 };
 
-/** The steps that apply what is in the cluster itself: what the user's own manifests may need. */
-export const addonSteps = (context: Context): StepId[] =>
-  inCluster(context).flatMap(({ host, declaration }) => (declaration.manifests ?? []).map(({ name }) => addonStep(host, name)));
+/** An upgrade or a key rotation must not depend on the health of add-ons. */
+export const toleratesAddons = ({ intent }: Pick<Context, 'intent'>): boolean => intent.verb === 'upgrade' || intent.verb === 'rotate';
 
-/** The same context for a verb that leaves cluster services alone: without those that the cluster file has, and no apply has brought yet. */
-export function keepingAddons(context: Context): Context {
-  const { cluster } = context;
-  const applied = controlPlanes(cluster).flatMap((host) => [...appliedObjects(stateOf(context, host)).applied.keys()]);
-  // Every cluster has some: nobody has told.
-  if (applied.length === 0) return context;
-  const kept = {
-    coredns: applied.includes(coredns.name) && cluster.addons.coredns,
-    metricsServer: applied.includes(metricsServer.name) && cluster.addons.metricsServer,
-  };
-  return { ...context, cluster: { ...cluster, addons: { ...cluster.addons, ...kept } } };
+/** The steps that apply the selected built-in add-ons. */
+export const builtInSteps = (context: Context, select: (addon: Addon) => boolean): StepId[] =>
+  enabledBuiltIns(context).flatMap(({ addon, template }) => {
+    const host = select(addon) ? hostFor(context, addon) : undefined;
+    return host === undefined ? [] : addonStep(host, template.name);
+  });
+
+/** Whether another add-on waits until this one is ready. */
+export const isDependency = (context: Context, { name }: Addon): boolean =>
+  [...enabledBuiltIns(context).map(({ addon }) => addon), ...(context.userAddons ?? [])].some(({ dependsOn }) => dependsOn?.includes(name));
+
+/** The context for a command that installs no add-ons. It excludes those that are enabled in the cluster file but not installed yet. */
+export function withInstalledAddons(context: Context): Context {
+  const { cluster, addonState } = context;
+  const isInstalled = ({ template: { name } }: BuiltIn): boolean =>
+    addonState?.inventories.has(name) === true ||
+    controlPlanes(cluster).some((host) => addonStep(host, name) in stateOf(context, host).recorded);
+  const installed = new Set(
+    builtIns(context)
+      .filter(isInstalled)
+      .map(({ addon }) => addon),
+  );
+  // The control planes that were read did not install the cluster, so their records are inconclusive.
+  if (![...installed].some(({ essential }) => essential)) return context;
+  const pending = catalog.flatMap((addon) => (addon.field === undefined || installed.has(addon) ? [] : [[addon.field, false] as const]));
+  return { ...context, cluster: { ...cluster, addons: { ...cluster.addons, ...Object.fromEntries(pending) } } };
 }
 
-type OnHost = Declared & { host: Host };
+function addonSteps(context: Context, addon: Addon): Desired[] {
+  const host = hostFor(context, addon);
+  if (host === undefined) return [];
+  const files = stepsOf(installOn(context, host, addonComponents.get(addon)!));
+  const templates = enabledBuiltIns(context).filter((one) => one.addon === addon);
+  return [...files, ...templates.map((one) => templateStep(context, one, { host, files: files.map(({ id }) => id) }))];
+}
 
-/** What components declare for the cluster, each through one control plane: the observer, or one that has files for it. */
-const inCluster = oncePerContext((context): OnHost[] => {
-  const observer = observerOf(context);
-  const hosts = plannedHosts(context).filter((host) => isControlPlane(host) && host !== observer);
-  const found = new Map<string, OnHost>();
-  for (const host of observer ? [observer, ...hosts] : [])
-    for (const declared of declarations(context, host))
-      if (declared.declaration.manifests && !found.has(declared.component.name)) found.set(declared.component.name, { host, ...declared });
-  return [...found.values()];
-});
+function templateStep(context: Context, builtIn: BuiltIn, { host, files }: { host: Host; files: readonly StepId[] }): Desired {
+  const { addon, template } = builtIn;
+  const { name, summary, hostFiles, firstNodes } = template;
+  const set = setOf(context, builtIn);
+  const optional = toleratesAddons(context) && !addon.essential;
+  // A new add-on has nothing to roll back to. Verification waits for it, side by side with its other checks.
+  // While an upgrade drains nodes, pods may be pending for a long time.
+  const isLast = enabledBuiltIns(context).findLast((one) => one.addon === addon) === builtIn;
+  const wait = optional ? 'none' : isLast && isDependency(context, addon) ? 'all' : 'previously-ready';
+  const step = applyStep(context, set, {
+    ...{ id: addonStep(host, name), host, summary, wait, ...(optional && { optional }) },
+    // A reissued certificate does not count as a change to the cluster file.
+    wanted: shortDigestOf(textOf(context, template)),
+    timeoutSeconds: context.cluster.rollout.timeoutSeconds,
+    retrySeconds: RETRY_SECONDS,
+  });
+  const isRenewed = hostFiles && addon.certificates?.some((certificate) => !certificateState(context, host, certificate).current);
+  const usesId = Object.values(hostFiles ?? {}).some(({ from }) => from === 'document:cluster-id');
+  const isBefore = (other: Addon): boolean =>
+    other !== addon && (other.essential === true || addon.dependsOn?.includes(other.name) === true);
+  return {
+    ...step,
+    ...(isRenewed && inventoryOf(context, set).digest !== '' ? { drift: true } : {}),
+    ...(addon.essential ? {} : { concerns: concernOf(addon.name) }),
+    needs: [apiStep(host), ...(usesId ? [identityStep(host)] : []), ...files],
+    after: [...builtInSteps(context, isBefore), ...(firstNodes ? podPrerequisites(context, firstNodes, addon.images ?? []) : [])],
+  };
+}
 
-function application(context: Context, { host, component, declaration }: OnHost): Desired[] {
-  const files = stepsOf(installOn(context, host, component));
-  return [
-    ...files,
-    ...declaration.manifests!.map((spec): Desired => {
-      const { name, summary, template, data, filledFrom, firstNodes } = spec;
-      const text = context.render(template, data);
-      const filledIn = filledFrom && sourcesOf(context, host, filledFrom);
-      const found = appliedObjects(stateOf(context, host));
-      // What is otherwise now somebody has changed since.
-      const unchanged = found.applied.get(name) === manifestDigest(text, filledIn);
-      const edits = editsOf(found, { objects: objectsIn(text), unchanged });
-      const applying = applyManifest(name, text, filledIn);
-      const action = found.applied.has(name) && !unchanged ? afterCanary(applying, text) : applying;
-      // Pods that have read an edit would read what is put back minutes later, or never.
-      const misread = edits.some(({ kind }) => kind === 'ConfigMap');
-      return {
-        id: addonStep(host, name),
-        host: host.name,
-        summary: edits.length === 0 ? summary : `${summary} again, overwriting external changes: ${editText(edits)}`,
-        action: misread ? withNewPods(action, text) : action,
-        ...(edits.length === 0 ? {} : { found: changedBy(edits) }),
-        ...(unchanged ? { drift: true } : {}),
-        ...(found.applied.has(name) && !filledFrom ? { preview: previewManifest(name, text) } : {}),
-        // Another certificate is no other wish, nor are new pods.
-        wanted: wantedDigest({ action: applyManifest(name, text) }),
-        lane: 'api',
-        needs: [apiStep(host), ...(filledFrom?.includes('document:cluster-id') ? [identityStep(host)] : []), ...files.map(({ id }) => id)],
-        after: firstNodes ? placesForPods(context, firstNodes, component.images ?? []) : [],
-      };
-    }),
-  ];
+/** An API server or a webhook may be starting. */
+export const RETRY_SECONDS = 60;
+
+function pruneSteps(context: Context): Desired[] {
+  return prunings(context).flatMap((planned) => {
+    const { name, addon: addonName, source } = planned.inventory;
+    const addon = catalog.find((one) => one.name === addonName);
+    const host = hostFor(context, addon);
+    if (source !== 'built-in' || host === undefined) return [];
+    const files = (addon?.certificates ?? []).flatMap(({ certificatePath, keyPath }) => [certificatePath, keyPath]);
+    const undoes = [...(addon ? recordedOf(context, host, addonComponents.get(addon)!) : []), addonStep(host, name)];
+    const steps = pruneStep(planned, { id: addonStep(host, `prune-${name}`), host, files, undoes });
+    return steps.map((step) => ({ ...step, needs: [apiStep(host)], after: [addonStep(host, name)] }));
+  });
 }
 
 /**
- * What a manifest with pods waits for: the nodes that a new cluster is to have first, and its images on those and on all that take pods already. A pod that
- * calls the API before its node has kube-proxy gets no answer, and waits for that for half a minute.
+ * What a template with pods waits for: the first nodes of a new cluster, and its images on these and on all registered nodes. A pod that
+ * calls the API before its node has kube-proxy would wait half a minute for a response.
  */
-function placesForPods(context: Context, firstNodes: readonly string[], images: readonly string[]): StepId[] {
+function podPrerequisites(context: Context, firstNodes: readonly string[], images: readonly string[]): StepId[] {
   const registered = registeredNodes(context);
   const awaited = (registered?.size ?? 0) < firstNodes.length ? firstNodes : [];
   const places = plannedHosts(context).filter((host) => isNode(host) && (awaited.includes(host.name) || registered?.has(host.name)));
-  // Of one that is there already, it would be the turn that is waited for.
+  // Waiting for a running kube-proxy would mean waiting for its rolling update.
   const proxies = places.filter((host) => awaited.includes(host.name) && !hasUnit(context, host, PROXY_UNIT));
   return [
     ...awaited.map((name) => kubeletUpStep({ name })),
@@ -124,79 +143,32 @@ function placesForPods(context: Context, firstNodes: readonly string[], images: 
   ];
 }
 
-/** What the host's files are made of: another one means that the manifest must be applied again. */
-function sourcesOf(context: Context, host: Host, sources: NonNullable<ManifestSpec['filledFrom']>): string {
-  return sources
-    .map((source) => {
-      if (typeof source === 'object')
-        return `certificate ${certificateState(context, host, source).generation}${whose(context, host, source)}`;
-      const [kind, name] = source.split(':') as [string, string];
-      const { generation } = referenceState(context, source);
-      return kind === 'document' ? `${name.replace('-', ' ')}${generation === 1 ? '' : ` ${generation}`}` : `${kind} ${generation}`;
-    })
-    .join(', ');
-}
-
-/** Each host counts its certificates from one. While no other has had this one, the number says enough, and is what clusters have recorded. */
-function whose({ inventory }: Context, host: Host, { name }: CertificateSpec): string {
-  const hasMoved = Object.keys(inventory.certificates).some(
-    (key) => key.endsWith(`/${name}`) && key !== `${host.name}/${name}` && !key.startsWith(`${OPERATOR}/`),
-  );
-  return hasMoved ? ` of ${host.name}` : '';
-}
-
-/** What the cluster file wants no more, where a control plane that was read knows that it was applied. */
-function withdrawals(context: Context): Desired[] {
-  const host = controlPlanes(context.cluster)[0]!;
-  if (!plannedHosts(context).includes(host)) return [];
-  return unwanted(context, host).flatMap(({ component, declaration: { manifests = [], certificates = [] } }): Desired[] => {
-    const { name } = component;
-    const names = manifests.map((manifest) => manifest.name);
-    if (!names.some((each) => appliedObjects(stateOf(context, host)).applied.has(each))) return [];
-    return [
-      {
-        id: addonStep(host, name),
-        host: host.name,
-        summary: `remove ${name}`,
-        action: removeService({
-          service: name,
-          manifests: names,
-          files: certificates.flatMap(({ certificatePath, keyPath }) => [certificatePath, keyPath]),
-        }),
-        undoes: [...recordedOf(context, host, component), ...names.map((each) => addonStep(host, each))],
-        lane: 'api',
-        needs: [apiStep(host)],
-      },
-    ];
-  });
-}
-
-function onceReady(context: Context, host: Host, work: readonly Desired[]): Desired {
+function apiReadyStep(context: Context, host: Host, work: readonly Desired[]): Desired {
   const { cluster } = context;
   const runs = serves(context, host, API_SERVER_UNIT);
   const isSilent = runs && nodesFrom(stateOf(context, host)) === undefined;
-  // One that fails in its turn is told of once, by its gate.
-  const gate = runs ? [servesStep(host, kubeApiserver)] : [];
+  // An API server that fails in a rolling update is reported once, by its gate.
+  const gate = runs ? [healthyStep(host, kubeApiserver)] : [];
   return {
     id: apiStep(host),
     host: host.name,
     summary: 'wait until the API server is ready',
     action: {
       kind: 'wait',
-      // The unit becomes active when the API server is ready: it has asked by itself (kube-apiserver.service.hbs). It stays so whatever happens then.
+      // The unit becomes active once the API server is ready (kube-apiserver.service.hbs), and stays active if it stops responding.
       condition: `s=$(systemctl is-active kube-apiserver) || { echo "kube-apiserver is $s"; exit 1; }${isSilent ? `\n${API_READY}` : ''}`,
       timeoutSeconds: cluster.rollout.timeoutSeconds,
       units: ['etcd.service', API_SERVER_UNIT],
-      // Neither waits for anything else that may not be there yet: an API server waits 20 s for its etcd before it ends.
+      // An API server waits 20 s for etcd before it exits, and neither unit waits for anything else.
       restarts: 12,
       followsStarts: true,
     },
     lane: 'api',
     needs: [unitStep(host, kubeApiserver)],
-    after: [revivedStep(host, 'servers'), ...gate],
+    after: [expiredRestartStep(host, 'servers'), ...gate],
     onlyIfAny: [
       ...work.filter((step) => step.lane === 'api').map(({ id }) => id),
-      ...controlPlanes(cluster).flatMap((each) => [unitStep(each, kubeApiserver), revivedStep(each, 'servers')]),
+      ...controlPlanes(cluster).flatMap((each) => [unitStep(each, kubeApiserver), expiredRestartStep(each, 'servers')]),
     ],
   };
 }

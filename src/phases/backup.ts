@@ -5,9 +5,10 @@ import type { Phase } from '../engine/phase.ts';
 import { stepId, waiting, type Desired } from '../engine/step.ts';
 import { backupsFrom } from '../view/backups.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
+import { isRestore } from './context/intent.ts';
 import { recordedOf } from './steps/drift.ts';
 import { installOn } from './steps/install.ts';
-import { etcdServes, timerStep, versionServes, type Timer } from './steps/etcd-timers.ts';
+import { afterEtcdReady, timerStep, afterApiUpgrade, type Timer } from './steps/etcd-timers.ts';
 import { fileStep } from './steps/step-ids.ts';
 
 export const backup: Phase<Context> = {
@@ -18,7 +19,7 @@ export const backup: Phase<Context> = {
     plannedHosts(context).flatMap((host): Desired[] => {
       const [installation] = installOn(context, host, component);
       if (installation === undefined) return stateOf(context, host).files[TIMER_FILE] === undefined ? [] : [withdrawal(context, host)];
-      const after = versionServes(context);
+      const after = afterApiUpgrade(context);
       const inputs = installation.inputs.filter((step) => !isLost(context, step)).map((step) => waiting(step, { after }));
       const timer = timerStep(context, { host, component, inputs, timer: TIMER, summary: 'start the backup timer' });
       return [...inputs, ...leftovers(context, host, installation.inputs), timer, ...catchUp(context, host, [...inputs, timer])];
@@ -27,10 +28,13 @@ export const backup: Phase<Context> = {
 
 const TIMER: Timer = { name: BACKUP_TIMER, service: BACKUP_SERVICE, probe: BACKUP_PROBE.name };
 
-/** A change to the backups may be the fix for one that is missing. Its result is recorded like that of a scheduled run, and does not fail the step. */
+/**
+ * Runs a failed or overdue backup after a configuration change, which may have fixed it. The result is recorded like that of a scheduled
+ * run, and does not fail the step.
+ */
 function catchUp(context: Context, host: Host, changes: readonly Desired[]): Desired[] {
   const { failures, overdue } = backupsFrom(context);
-  if (context.restoring || failures.length + overdue.length === 0) return [];
+  if (isRestore(context) || failures.length + overdue.length === 0) return [];
   const ids = changes.map(({ id }) => id);
   return [
     {
@@ -39,17 +43,17 @@ function catchUp(context: Context, host: Host, changes: readonly Desired[]): Des
       summary: 'run a backup now, because the last one failed or is overdue',
       action: { kind: 'script', script: sh`systemctl start ${BACKUP_SERVICE} || :`, timeoutSeconds: 3600 },
       needs: ids,
-      after: etcdServes(context),
+      after: afterEtcdReady(context),
       onlyIfAny: ids,
     },
   ];
 }
 
-/** A restore goes on without files of the operator's machine: hosts keep what they have of them. */
+/** A restore tolerates files that are missing on the operator's machine: hosts keep their existing copies. */
 const isLost = ({ ownFiles }: Context, { action }: Desired): boolean =>
   action.kind === 'file' && 'ref' in action.content && ownFiles?.has(action.content.ref) === false;
 
-/** Access keys of buckets that the cluster file does not name any more have nothing to do on a host. */
+/** Deletes the access keys of buckets that the cluster file no longer lists. */
 function leftovers(context: Context, host: Host, inputs: readonly Desired[]): Desired[] {
   const wanted = new Set(inputs.flatMap(({ action }) => (action.kind === 'file' ? [action.path] : [])));
   const found = Object.keys(stateOf(context, host).files).filter((path) => path.startsWith(`${DIRECTORY}/`) && !wanted.has(path));
@@ -65,7 +69,7 @@ function leftovers(context: Context, host: Host, inputs: readonly Desired[]): De
   ];
 }
 
-/** Backups that were made stay, and so does the program that has encrypted them. */
+/** Removes the backup schedule. Existing backups are kept, and so is the program that encrypted them. */
 const withdrawal = (context: Context, host: Host): Desired => ({
   id: stepId(host.name, component.name, 'withdraw'),
   host: host.name,

@@ -1,4 +1,10 @@
-import { certificates as component, CERTIFICATES_PROBE, ENDS_SOON, LOOK, START_LOOKING } from '../components/certificates.ts';
+import {
+  certificates as component,
+  CERTIFICATES_PROBE,
+  EXPIRES_SOON_CONDITION,
+  LOOK,
+  START_CERTIFICATE_TIMER,
+} from '../components/certificates.ts';
 import { declarations } from '../components/declare.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
@@ -23,20 +29,20 @@ export const certificateWarnings: Phase<Context> = {
         id: stepId(host.name, component.name, 'timer'),
         host: host.name,
         summary: 'start the certificate expiry warning timer',
-        action: { kind: 'script', script: START_LOOKING, done },
+        action: { kind: 'script', script: START_CERTIFICATE_TIMER, done },
         needs: inputs.map(({ id }) => id),
         triggeredBy: inputs.flatMap(({ id, action }) => (action.kind === 'file' && action.path.endsWith('.timer') ? [id] : [])),
       };
       const warns =
         registeredNodes(context)
           ?.get(host.name)
-          ?.troubles.some((trouble) => trouble.startsWith(ENDS_SOON)) === true;
-      return [...inputs, timer, ...(warns ? [lookingAgain(context, host)] : [])];
+          ?.troubles.some((trouble) => trouble.startsWith(EXPIRES_SOON_CONDITION)) === true;
+      return [...inputs, timer, ...(warns ? [recheckExpiry(context, host)] : [])];
     }),
 };
 
-/** Nobody is warned for a day of what was renewed. */
-const lookingAgain = (context: Context, host: Host): Desired => ({
+/** Reruns the expiry check after a renewal, so that a stale warning does not remain for up to a day. */
+const recheckExpiry = (context: Context, host: Host): Desired => ({
   id: stepId(host.name, component.name, 'look'),
   host: host.name,
   summary: 'recheck certificate expiry',

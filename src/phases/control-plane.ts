@@ -20,8 +20,8 @@ export const controlPlane: Phase<Context> = {
 };
 
 /**
- * An API server without a member of etcd beside it names all of them, and learns of no others by itself: it has its turn when they change. Certificates are
- * the business of apply.
+ * An API server without a local etcd member lists all members and does not discover new ones, so it is restarted in a rolling update when
+ * they change. Certificates are left to apply.
  */
 export function memberLists(context: Context): Desired[] {
   return install(context, kubeApiserver)
@@ -31,11 +31,14 @@ export function memberLists(context: Context): Desired[] {
     .flatMap(rolledOut(context));
 }
 
-/** A unit that has started counts as running with all of these, authorities too. Where certificates are kept, it counts with those that it has. */
+/**
+ * The files that a started unit is assumed to have read, including CAs. Its own certificates and keys are excluded: when certificates are
+ * kept, the existing ones count.
+ */
 export const countsAsRead = ({ action }: Desired): boolean =>
   action.kind === 'file' && !('ref' in action.content && /^(certificate|key):/.test(action.content.ref));
 
-/** A learner refuses what API servers ask: one that is there already is sent to a new member when that votes. */
+/** A learner rejects API server requests, so an existing API server is pointed at a new member only after its promotion. */
 function oncePromoted(context: Context): (installation: Installation) => Installation {
   const by = knownMembers(context)?.by;
   return (installation) => {

@@ -1,20 +1,22 @@
 import { declarations, packagesIn, nodeImages, versionsOn } from '../components/declare.ts';
-import { filesOf, versionOf } from '../artifacts/catalogue.ts';
+import { filesOf, versionOf } from '../artifacts/catalog.ts';
 import { contentDigest } from '../artifacts/digest.ts';
 import { lockedIn } from '../artifacts/locked.ts';
 import { packageFile, packagesName, systemOf } from '../artifacts/package-names.ts';
-import type { Architecture, Artefact, LockedArtefact } from '../artifacts/types.ts';
+import type { Architecture, Artifact, LockedArtifact } from '../artifacts/types.ts';
 import { bug } from '../base/errors.ts';
 import type { Declaration, PackageUse } from '../components/component.ts';
 import { crictl } from '../components/crictl.ts';
 import { API_SERVER_UNIT } from '../components/kube-apiserver.ts';
 import { kubelet } from '../components/kubelet.ts';
+import { runtimeOf } from '../components/provider.ts';
 import { controlPlanes, isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { deliveredAt, OPT } from '../engine/state.ts';
 import { OPERATOR, type Desired, type StepId } from '../engine/step.ts';
 import { osModule } from '../facts/os/index.ts';
+import { bundledImages } from './bundled-images.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { deliveryStep, fetchStep, issueStep, packageStep, sharedStep, shareStep } from './steps/step-ids.ts';
 
@@ -26,10 +28,10 @@ export const deliverArtifacts: Phase<Context> = {
     ...sharing(context),
     ...plannedHosts(context).flatMap((host) => {
       const bundled = bundledPackages(context, host);
-      const artefacts = [
-        // They come only for a package that is missing, which is drift.
+      const artifacts = [
+        // Bundled packages are delivered only when a package is missing, which is drift.
         ...(bundled ? [{ ...delivery(context, host, bundled.name), drift: true }] : []),
-        ...artefactNames(context, host).map((name) => delivery(context, host, name)),
+        ...artifactNames(context, host).map((name) => delivery(context, host, name)),
       ];
       const system = osModule(context.facts[host.name]!);
       const uses = packagesIn(declarations(context, host));
@@ -53,22 +55,23 @@ export const deliverArtifacts: Phase<Context> = {
               : system.installCommand(names, { refresh: false, archives: OPT }),
           },
           ...(fromBundle ? { needs: [deliveryStep(host, bundled.name)] } : {}),
-          // Only that it is there is wanted; its record is also of how it came, which changes with Slipway and with the source.
+          // Only the package's presence matters. Its record also covers the install method, which varies with the Slipway release and the
+          // source.
           drift: true,
           lane: 'packages',
         };
       });
-      return [...packages, ...artefacts];
+      return [...packages, ...artifacts];
     }),
   ],
 };
 
-/** From so many hosts on the link from here counts, should it be slower than those between them. */
-const MANY = 4;
+/** From this many hosts on, relaying pays off if the operator's uplink is slower than the links between the hosts. */
+const MIN_HOSTS_TO_RELAY = 4;
 
 function sharing(context: Context): Desired[] {
-  const lacking = plannedHosts(context).filter((host) => !artefactNames(context, host).every((name) => isDelivered(context, host, name)));
-  if (lacking.length < MANY) return [];
+  const lacking = plannedHosts(context).filter((host) => !artifactNames(context, host).every((name) => isDelivered(context, host, name)));
+  if (lacking.length < MIN_HOSTS_TO_RELAY) return [];
   return [
     {
       id: shareStep,
@@ -81,37 +84,39 @@ function sharing(context: Context): Desired[] {
 }
 
 export function delivery(context: Context, host: Host, name: string): Desired {
-  const { version } = artefactOf(context, host, name);
+  const { version } = artifactOf(context, host, name);
   return {
     id: deliveryStep(host, name),
     host: host.name,
     summary: `deliver ${name} ${version}`,
     action: { kind: 'artefact', name, version, digest: lockedDigest(context, host, name) },
-    // Issuing takes a moment, and ten times that beside a stream of archives.
-    after: [fetchStep, shareStep, issueStep(host), ...firstBytes(context, host)],
+    // Issuing certificates is quick, but takes ten times as long while archives are streaming.
+    after: [fetchStep, shareStep, issueStep(host), ...priorityDeliveries(context, host)],
     lane: 'delivery',
   };
 }
 
-/** What a worker's bytes wait for: until there is an API server, it has nothing to do with them. */
-function firstBytes(context: Context, host: Host): StepId[] {
+/** The deliveries that take priority over a worker's, because a worker cannot use its artifacts until an API server exists. */
+function priorityDeliveries(context: Context, host: Host): StepId[] {
   const planes = controlPlanes(context.cluster);
   if (isServer(host) || planes.some((plane) => stateOf(context, plane).units[API_SERVER_UNIT]?.loaded)) return [];
   return planes.map((plane) => deliveryStep(plane, 'kube-apiserver'));
 }
 
-/** Each pod begins with this image. */
+/** The sandbox image that every pod needs. */
 export const PAUSE = 'image-pause';
 
-/** In the order in which the host can use them. */
-export function artefactNames(context: Context, host: Host): string[] {
-  const binaries = declarations(context, host).flatMap(({ declaration }) => declaration.artefacts ?? []);
-  // Images are imported while what follows them arrives: the kubelet's first start waits for pause, and with flanneld the node gets pods.
-  const withImages = (): string[] => [PAUSE, kubelet.name, ...nodeImages(context.cluster).filter((name) => name !== PAUSE)];
+/** The host's artifacts, in the order in which it needs them. */
+export function artifactNames(context: Context, host: Host): string[] {
+  const binaries = declarations(context, host).flatMap(({ declaration }) => declaration.artifacts ?? []);
+  const images = runtimeOf(context).importsImages ? nodeImages(context.cluster) : [];
+  // Images are imported while the rest arrives: the kubelet's first start waits for pause, and the pod network for the others.
+  const withImages = (): string[] => [...images.filter((name) => name === PAUSE), kubelet.name, ...images.filter((name) => name !== PAUSE)];
   return [
     ...binaries.filter((name) => name !== crictl.name).flatMap((name) => (name === kubelet.name ? withImages() : [name])),
-    // A node runs without what people look into it with.
+    // crictl is for troubleshooting, and a node runs without it.
     ...binaries.filter((name) => name === crictl.name),
+    ...(binaries.includes(kubelet.name) && runtimeOf(context).importsImages ? bundledImages(context).keys() : []),
   ];
 }
 
@@ -119,8 +124,8 @@ export function packageSteps(host: Host, declaration: Declaration): StepId[] {
   return (declaration.packages ?? []).map(({ name }) => packageStep(host, name));
 }
 
-/** The packages that a bundle has for a host, as long as something of them is missing there. */
-export function bundledPackages(context: Context, host: Host): LockedArtefact | undefined {
+/** The bundle's packages for a host, or undefined if the host lacks no package. */
+export function bundledPackages(context: Context, host: Host): LockedArtifact | undefined {
   const { os, arch } = context.facts[host.name]!;
   const found = context.packages?.find((entry) => entry.name === packagesName(systemOf(os)) && entry.arch === arch);
   return found && missingPackages(context, host).length > 0 ? found : undefined;
@@ -138,27 +143,28 @@ export function missingPackages(context: Context, host: Host): PackageUse[] {
   return packagesIn(declarations(context, host)).filter(({ provides }) => !provides.every((command) => commands.includes(command)));
 }
 
-export function artefactOf(context: Context, host: Host, name: string): Artefact {
+export function artifactOf(context: Context, host: Host, name: string): Artifact {
   const bundled = bundledPackages(context, host);
   if (bundled?.name === name) return { name, version: bundled.version, arch: bundled.arch, files: Object.keys(bundled.files) };
   const arch = context.facts[host.name]!.arch as Architecture;
-  return { name, version: artefactVersion(context, host, name), arch, files: filesOf(name) };
+  return { name, version: artifactVersion(context, host, name), arch, files: filesOf(name) };
 }
 
-/** The version in which a host has a binary or an image, or is to have it. */
-export const artefactVersion = (context: Context, host: Host, name: string): string => versionOf(name, versionsOn(context, host));
+/** The current or desired version of a binary or image on a host. */
+export const artifactVersion = (context: Context, host: Host, name: string): string =>
+  bundledImages(context).get(name)?.version ?? versionOf(name, versionsOn(context, host));
 
-/** What is known of an artefact's bytes before it is fetched. */
-export const lockedOf = ({ lock, packages = [] }: Context, artefact: Artefact): LockedArtefact | undefined =>
-  lockedIn(lock, artefact) ?? lockedIn({ artifacts: packages }, artefact);
+/** The artifact's lock entry, if it has one before it is fetched. */
+export const lockedOf = ({ lock, packages = [] }: Context, artifact: Artifact): LockedArtifact | undefined =>
+  lockedIn(lock, artifact) ?? lockedIn({ artifacts: packages }, artifact);
 
 export function lockedDigest(context: Context, host: Host, name: string): string | undefined {
-  const locked = lockedOf(context, artefactOf(context, host, name));
+  const locked = lockedOf(context, artifactOf(context, host, name));
   return locked && contentDigest(locked.files);
 }
 
-/** Whether the host has the locked bytes already. */
+/** Whether the host already has the artifact with the locked digest. */
 export function isDelivered(context: Context, host: Host, name: string): boolean {
   const digest = lockedDigest(context, host, name);
-  return digest !== undefined && stateOf(context, host).artefacts[`${name}/${artefactOf(context, host, name).version}`] === digest;
+  return digest !== undefined && stateOf(context, host).artifacts[`${name}/${artifactOf(context, host, name).version}`] === digest;
 }

@@ -1,17 +1,17 @@
 import { DEFRAG_SCRIPT, etcd } from '../components/etcd.ts';
 import { isEtcdMember } from '../components/topology.ts';
 import type { Phase } from '../engine/phase.ts';
-import { isLearner, lacksSpace } from '../view/members.ts';
+import { isLearner, hasNoSpaceAlarm } from '../view/members.ts';
 import { plannedHosts, type Context } from './context/context.ts';
 import { fileStep, spaceStep } from './steps/step-ids.ts';
 
-/** Before all else: an API that cannot write can be told nothing. */
+/** Runs first, because the API rejects all writes while etcd is over its quota. */
 export const etcdSpace: Phase<Context> = {
   id: 'etcd-space',
   title: 'Free space in etcd',
   summary: 'Frees space in an etcd that has exceeded its quota, one member at a time, and re-enables writes.',
   plan(context) {
-    const host = plannedHosts(context).find((one) => isEtcdMember(one) && lacksSpace(context, one) && !isLearner(context, one));
+    const host = plannedHosts(context).find((one) => isEtcdMember(one) && hasNoSpaceAlarm(context, one) && !isLearner(context, one));
     if (host === undefined) return [];
     return [
       {

@@ -1,17 +1,18 @@
-import type { Artefact } from '../artifacts/types.ts';
+import type { Artifact } from '../artifacts/types.ts';
 import { count } from '../base/words.ts';
 import type { Phase } from '../engine/phase.ts';
-import { digestOfWish } from '../engine/plan.ts';
+import { shortDigestOf } from '../engine/plan.ts';
 import { OPERATOR } from '../engine/step.ts';
 import { plannedHosts, type Context } from './context/context.ts';
-import { artefactNames, artefactOf, bundledPackages, delivery, isDelivered, lockedOf } from './deliver-artifacts.ts';
-import { neededForTurn } from './rollout/node-gate.ts';
+import { isDriftOnly } from './context/intent.ts';
+import { artifactNames, artifactOf, bundledPackages, delivery, isDelivered, lockedOf } from './deliver-artifacts.ts';
+import { rolloutArtifacts } from './rollout/node-gate.ts';
 import { isDrift } from './steps/drift.ts';
 import { fetchStep } from './steps/step-ids.ts';
 
 export interface FetchParameters {
-  artefacts: readonly Artefact[];
-  /** Where nothing is known of their bytes, a digest of where they come from: a saved plan is not for those of another site. */
+  artifacts: readonly Artifact[];
+  /** A digest of the download source, set if some checksums are unknown, so that a saved plan cannot be run against another source. */
   from?: string;
 }
 
@@ -20,37 +21,37 @@ export const fetchArtifacts: Phase<Context> = {
   title: 'Fetch binaries and images',
   summary: 'Downloads the artifacts that hosts need into the operator’s cache, checked against cluster.lock.',
   plan(context) {
-    const artefacts = artefactsToFetch(context);
-    if (artefacts.length === 0) return [];
-    const isKnown = artefacts.every((artefact) => lockedOf(context, artefact) !== undefined);
-    const parameters: FetchParameters = { artefacts, ...(isKnown ? {} : { from: digestOfWish(originOf(context)) }) };
+    const artifacts = artifactsToFetch(context);
+    if (artifacts.length === 0) return [];
+    const isKnown = artifacts.every((artifact) => lockedOf(context, artifact) !== undefined);
+    const parameters: FetchParameters = { artifacts, ...(isKnown ? {} : { from: shortDigestOf(originOf(context)) }) };
     return [
       {
         id: fetchStep,
         host: OPERATOR,
-        summary: `fetch ${count(artefacts.length, 'artifact')} for Kubernetes ${context.versions.kubernetes}`,
+        summary: `fetch ${count(artifacts.length, 'artifact')} for Kubernetes ${context.versions.kubernetes}`,
         action: { kind: 'local', task: 'fetch', parameters },
       },
     ];
   },
 };
 
-/** Without the path of a bundle, which is another in each checkout. */
+/** Omits a bundle's path, which differs between checkouts. */
 function originOf({ cluster: { artifacts } }: Context): unknown {
   return typeof artifacts.source === 'object' && 'bundle' in artifacts.source ? { ...artifacts, source: 'bundle' } : artifacts;
 }
 
-/** What hosts lack; each artefact once. Who leaves the cluster file's changes to apply needs only what they have had. */
-export function artefactsToFetch(context: Context): Artefact[] {
-  const wanted = new Map<string, Artefact>();
-  const mends = context.keepsSpecifications ? isDrift(context) : () => true;
+/** The artifacts that hosts lack, without duplicates. A run that only repairs drift needs only those that the hosts had before. */
+export function artifactsToFetch(context: Context): Artifact[] {
+  const wanted = new Map<string, Artifact>();
+  const repairs = isDriftOnly(context) ? isDrift(context) : () => true;
   for (const host of plannedHosts(context)) {
     const packages = bundledPackages(context, host);
     const lacks = (name: string): boolean => !isDelivered(context, host, name);
-    const own = artefactNames(context, host).filter((name) => lacks(name) && mends(delivery(context, host, name)));
-    for (const name of [...(packages ? [packages.name] : []), ...own, ...neededForTurn(context, host)].filter(lacks)) {
-      const artefact = artefactOf(context, host, name);
-      wanted.set(`${artefact.name} ${artefact.version} ${artefact.arch}`, artefact);
+    const own = artifactNames(context, host).filter((name) => lacks(name) && repairs(delivery(context, host, name)));
+    for (const name of [...(packages ? [packages.name] : []), ...own, ...rolloutArtifacts(context, host)].filter(lacks)) {
+      const artifact = artifactOf(context, host, name);
+      wanted.set(`${artifact.name} ${artifact.version} ${artifact.arch}`, artifact);
     }
   }
   return [...wanted.values()];

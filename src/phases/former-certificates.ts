@@ -8,9 +8,12 @@ import { serves } from './rollout/turn.ts';
 import { isPending } from './steps/drift.ts';
 import { installOn } from './steps/install.ts';
 
-/** A daemon that reads a certificate only when it starts, and whose next start is left to apply, goes on with the former one: no file shows that. */
+/**
+ * Warns of daemons that keep using an old certificate, because they read it only at startup and their restart is left to apply. The files
+ * on the host do not reveal this.
+ */
 export function warnOfFormerCertificates(context: Context, { emit }: { emit: Emit }): void {
-  const left = plannedHosts(context).flatMap((host) => keepingFormer(context, host).map((unit) => `${unit} on ${host.name}`));
+  const left = plannedHosts(context).flatMap((host) => withFormer(context, host).map((unit) => `${unit} on ${host.name}`));
   if (left.length === 0) return;
   emit({
     code: 'warning',
@@ -19,7 +22,7 @@ export function warnOfFormerCertificates(context: Context, { emit }: { emit: Emi
   });
 }
 
-const keepingFormer = (context: Context, host: Host): string[] =>
+const withFormer = (context: Context, host: Host): string[] =>
   declarations(context, host).flatMap(({ component, declaration: { unit, certificates = [] } }) => {
     if (unit === undefined || !serves(context, host, unit.name)) return [];
     const isIssued = certificates.some(

@@ -2,7 +2,7 @@ import { sha256Of } from '../base/digest.ts';
 import { groupBy } from '../base/group.ts';
 import { DAY } from '../base/time.ts';
 import { count, list } from '../base/words.ts';
-import { asFarAsKnown, declarations, type Declared } from '../components/declare.ts';
+import { withKnownHosts, declarations, type Declared } from '../components/declare.ts';
 import type { Reference } from '../components/component.ts';
 import { isServer } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
@@ -10,17 +10,18 @@ import type { Phase } from '../engine/phase.ts';
 import { OPERATOR, type Desired } from '../engine/step.ts';
 import { answerTo, certificateStatus, specDigest } from '../pki/status.ts';
 import { issuerOf, nextSigner, rotatableName, signsElsewhere, sourcesOf, stageOf, type Rotatable, type Stage } from '../pki/rotation.ts';
-import { authorities as all, type Authority, type AuthorityRecord, type CertificateSpec, type Inventory } from '../pki/types.ts';
+import { authorities as all, type CaName, type CaRecord, type CertificateSpec, type Inventory } from '../pki/types.ts';
 import { leftCutOff } from '../view/cut-off.ts';
-import { identityEnds } from '../view/kubelet-identity.ts';
+import { kubeletCertificateExpiry } from '../view/kubelet-identity.ts';
 import { isRenewedByUpgrade, withMaxDays } from './certificate-lifetime.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from './context/context.ts';
+import { isDriftOnly, renewalOf, rotationOf } from './context/intent.ts';
 import { issueStep, rewrittenStep, sharedStep } from './steps/step-ids.ts';
 
-/** Days before its end at which a leaf certificate is replaced. */
+/** A leaf certificate is renewed this many days before it expires. */
 const RENEW_BEFORE_DAYS = 90;
 
-/** Made once for the cluster. */
+/** Files that are generated once per cluster. */
 export const DOCUMENTS = [
   'service-account.key',
   'service-account.pub',
@@ -37,9 +38,9 @@ export interface IssueParameters {
 }
 
 export interface SharedParameters {
-  authorities: readonly Authority[];
+  authorities: readonly CaName[];
   documents: readonly string[];
-  /** What goes one stage further in its rotation. */
+  /** The CAs and keys whose rotation advances by one stage. */
   rotating?: readonly Rotatable[];
 }
 
@@ -51,7 +52,7 @@ export const issueCertificates: Phase<Context> = {
     const { inventory } = context;
     const authorities = all.filter((name) => !inventory.authorities[name]);
     const documents = DOCUMENTS.filter((name) => !inventory.secrets[name]);
-    const rotating = [...(context.rotating ?? [])];
+    const rotating = [...(rotationOf(context) ?? [])];
     const steps: Desired[] = [];
     if (authorities.length + documents.length + rotating.length > 0) {
       const parameters: SharedParameters = { authorities, documents, ...(rotating.length > 0 ? { rotating } : {}) };
@@ -74,7 +75,7 @@ export const issueCertificates: Phase<Context> = {
         summary: `issue ${count(due.length, 'certificate')} for ${host.name} (${due.map(({ name }) => name).join(', ')})`,
         action: { kind: 'local', task: 'issue', parameters },
         ...(authorities.length + rotating.length > 0 ? { needs: [sharedStep] } : {}),
-        // All that a new cluster has to do begins with what its servers are given.
+        // Servers first, because everything else in a new cluster waits for them.
         after: isServer(host) ? [] : plannedHosts(context).filter(isServer).map(issueStep),
       });
     }
@@ -103,47 +104,48 @@ function madeForAll(authorities: readonly string[], documents: readonly string[]
   ]);
 }
 
-/** Every certificate that a host is to have. */
+/** All certificates that a host should have. */
 export function certificatesOf(context: Context, host: Host): CertificateSpec[] {
   return declarations(context, host).flatMap(({ declaration }) => declaration.certificates ?? []);
 }
 
-/** Whether this plan of a rotation brings hosts the successor of an authority that had ended: they have had no stage in which to accept it first. */
-export function replacesEnded(context: Context, name: Authority): boolean {
-  const { rotating, inventory, now } = context;
+/** Whether this rotation plan delivers the successor of an expired CA, which hosts had no earlier stage to start trusting. */
+export function replacesExpiredCa(context: Context, name: CaName): boolean {
+  const { inventory, now } = context;
+  const rotating = rotationOf(context);
   const authority = inventory.authorities[name];
   if (rotating === undefined || authority?.other === undefined) return false;
   if (rotating.has(name)) return goesOn(context, [name], ['use']) && authority.notAfter <= now;
   return stageOf(inventory, name) === 'drop' && authority.other.notAfter <= authority.other.since;
 }
 
-/** Those that a daemon has certificates of, or believes. */
-function authoritiesOf({ certificates = [], files = [], unit }: Declared['declaration']): string[] {
+/** The CAs that issued a daemon's certificates, or that it trusts. */
+function casOf({ certificates = [], files = [], unit }: Declared['declaration']): string[] {
   const refs = [...files.flatMap(({ from }) => ('ref' in from ? [from.ref] : [])), ...(unit?.reads ?? [])];
   return [...certificates.map(({ authority }) => authority), ...refs.flatMap((ref) => changesOf(ref)[0])];
 }
 
-/** Units that are there with certificates or authorities that have ended: nobody believes them, whether or not they run. By host name. */
-export const endedUnits = oncePerContext((context): ReadonlyMap<string, readonly string[]> => {
+/** Installed units whose certificates or CAs have expired, by host name. Their peers reject them even if they are running. */
+export const expiredUnits = oncePerContext((context): ReadonlyMap<string, readonly string[]> => {
   const { cluster, facts, inventory, now } = context;
-  const isAnyDoubted = Object.values(inventory.certificates).some(({ notAfter, endedSha256 }) => notAfter <= now || endedSha256);
-  const replaced: readonly string[] = all.filter((name) => replacesEnded(context, name));
+  const anyMayBeExpired = Object.values(inventory.certificates).some(({ notAfter, endedSha256 }) => notAfter <= now || endedSha256);
+  const replaced: readonly string[] = all.filter((name) => replacesExpiredCa(context, name));
   return new Map(
     cluster.hosts.flatMap((host) => {
       const state = stateOf(context, host);
-      const identity = identityEnds(state);
+      const identity = kubeletCertificateExpiry(state);
       const left = leftCutOff(state);
-      const isDoubted = isAnyDoubted || replaced.length + left.length > 0 || (identity ?? Infinity) <= now;
-      if (facts[host.name] === undefined || !isDoubted) return [];
-      const hasEnded = ({ name, certificatePath }: CertificateSpec): boolean => {
-        // What the kubelet has renewed by itself takes the place of what it was given.
+      const mayBeExpired = anyMayBeExpired || replaced.length + left.length > 0 || (identity ?? Infinity) <= now;
+      if (facts[host.name] === undefined || !mayBeExpired) return [];
+      const hasExpired = ({ name, certificatePath }: CertificateSpec): boolean => {
+        // The kubelet's auto-renewed certificate supersedes the one that Slipway issued.
         if (name === 'kubelet' && identity !== undefined) return identity <= now;
         const { notAfter = Infinity, endedSha256 } = inventory.certificates[`${host.name}/${name}`] ?? {};
         return notAfter <= now || (endedSha256 !== undefined && state.files[certificatePath]?.sha256 === endedSha256);
       };
-      const units = declarations(asFarAsKnown(context), host).flatMap(({ declaration }) => {
+      const units = declarations(withKnownHosts(context), host).flatMap(({ declaration }) => {
         const { unit, certificates = [] } = declaration;
-        const isCutOff = certificates.some(hasEnded) || authoritiesOf(declaration).some((name) => replaced.includes(name));
+        const isCutOff = certificates.some(hasExpired) || casOf(declaration).some((name) => replaced.includes(name));
         return unit && state.units[unit.name]?.loaded && (isCutOff || left.includes(unit.name)) ? [unit.name] : [];
       });
       return units.length === 0 ? [] : [[host.name, units]];
@@ -168,14 +170,14 @@ export function certificateState(
     hostCertificateSha256: files[spec.certificatePath]?.sha256,
     hostKeySha256: files[spec.keyPath]?.sha256,
     now: context.now,
-    // What somebody has to sign first is not asked for while the old one is good.
+    // A certificate that needs an external signature is not requested while the old one is still valid.
     renewBeforeDays: signedElsewhere(context, spec.authority) && !isAnswered ? 0 : RENEW_BEFORE_DAYS,
-    keepsSpecification: context.keepsSpecifications,
+    keepsSpecification: isDriftOnly(context),
   });
   const generation = issued?.generation ?? 0;
   const next = context.keepsCertificates ? generation : generation + 1;
   if (status !== 'current') return { current: false, generation: next, reason: status.issue };
-  const asked = context.renewing?.has(key)
+  const asked = renewalOf(context)?.has(key)
     ? 'requested'
     : goesOn(context, [spec.authority], ['use'])
       ? 'CA changed'
@@ -187,13 +189,13 @@ export function certificateState(
   return asked === undefined ? { current: true, generation, reason: undefined } : { current: false, generation: next, reason: asked };
 }
 
-/** Who signs with this plan. */
-const signerIn = (context: Context, name: Authority): AuthorityRecord | undefined =>
+/** The CA that signs in this plan. */
+const signerIn = (context: Context, name: CaName): CaRecord | undefined =>
   goesOn(context, [name], ['use']) ? nextSigner(context.inventory, name) : context.inventory.authorities[name];
 
-const signedElsewhere = (context: Context, name: Authority): boolean => signsElsewhere(signerIn(context, name));
+const signedElsewhere = (context: Context, name: CaName): boolean => signsElsewhere(signerIn(context, name));
 
-/** Whether a certificate has come back signed; `anew`: no host was given it yet. */
+/** Whether an external CA has signed the certificate. `anew` means that it has not been deployed to a host yet. */
 function answered(context: Context, host: Host, spec: CertificateSpec): 'no' | 'before' | 'anew' {
   const signer = signerIn(context, spec.authority);
   const key = `${host.name}/${spec.name}`;
@@ -203,15 +205,15 @@ function answered(context: Context, host: Host, spec: CertificateSpec): 'no' | '
   return answer.keySha256 === issued?.keySha256 && answer.notAfter === issued.notAfter ? 'before' : 'anew';
 }
 
-/** Whether this plan could not issue a certificate, because its authority has its key elsewhere and has not signed it. */
+/** Whether this plan cannot issue a certificate, because its CA is external and has not signed it. */
 export function lacksSignature(context: Context, host: Host, spec: CertificateSpec): boolean {
   // The successor of a lost CA signs in its place.
   if (issuerOf(context.inventory, spec.authority) !== context.inventory.authorities[spec.authority]) return false;
-  const enough = context.renewing?.has(`${host.name}/${spec.name}`) ? ['anew'] : ['before', 'anew'];
+  const enough = renewalOf(context)?.has(`${host.name}/${spec.name}`) ? ['anew'] : ['before', 'anew'];
   return signedElsewhere(context, spec.authority) && !enough.includes(answered(context, host, spec));
 }
 
-/** Whether somebody should sign a certificate now: it is missing, another one is wanted, or it is near its end. */
+/** Whether a certificate needs an external signature now: it is missing, changed, requested for renewal, or about to expire. */
 export function wantsSignature(context: Context, host: Host, spec: CertificateSpec): boolean {
   const signer = nextSigner(context.inventory, spec.authority);
   const key = `${host.name}/${spec.name}`;
@@ -220,10 +222,10 @@ export function wantsSignature(context: Context, host: Host, spec: CertificateSp
   const issued = context.inventory.certificates[key];
   const isCurrent = issued?.spec === specDigest(spec, signer.generation);
   const end = answer?.notAfter ?? (isCurrent ? issued.notAfter : 0);
-  return context.renewing?.has(key) === true || end - context.now < RENEW_BEFORE_DAYS * DAY;
+  return renewalOf(context)?.has(key) === true || end - context.now < RENEW_BEFORE_DAYS * DAY;
 }
 
-/** What is known of something that the whole cluster shares, as it will be after this plan. */
+/** The checksum and generation that a cluster-wide CA, key or document will have after this plan. */
 export function referenceState(context: Context, ref: Reference): { sha256: string | undefined; generation: number } {
   const own = context.ownFiles?.get(ref);
   if (own) return { sha256: sha256Of(own), generation: 1 };
@@ -235,22 +237,22 @@ export function referenceState(context: Context, ref: Reference): { sha256: stri
 function knownOf({ authorities, secrets }: Inventory, ref: Reference): { sha256: string | undefined; generation: number } | undefined {
   const [kind, name] = ref.split(':') as [string, string];
   if (kind === 'document') return secrets[name];
-  const authority = authorities[name as Authority];
+  const authority = authorities[name as CaName];
   if (authority === undefined) return undefined;
   const { certificateSha256, keySha256, generation, trust } = authority;
   if (kind === 'authority') return trust ?? { sha256: certificateSha256, generation: 1 };
   return { sha256: kind === 'signer' ? certificateSha256 : keySha256, generation };
 }
 
-/** With which stages, of what, it gets another content. */
+/** The rotations, and their stages, that change the referenced content. */
 function changesOf(ref: Reference): [of: readonly Rotatable[], stages: readonly Stage[]] {
   const [kind, name] = ref.split(':') as [string, string];
-  if (kind === 'authority') return [[name as Authority], ['add', 'drop']];
-  if (kind !== 'document') return [[name as Authority], ['use']];
+  if (kind === 'authority') return [[name as CaName], ['add', 'drop']];
+  if (kind !== 'document') return [[name as CaName], ['use']];
   if (name === 'service-account.key') return [[name], ['use']];
   return [sourcesOf(name), name === 'encryption-config.yaml' ? ['add', 'use', 'drop'] : ['add', 'drop']];
 }
 
-/** Whether any of these comes to one of the stages with this plan. */
-export const goesOn = ({ rotating, inventory }: Context, of: readonly Rotatable[], stages: readonly Stage[]): boolean =>
-  of.some((name) => rotating?.has(name) === true && stages.includes(stageOf(inventory, name)));
+/** Whether this plan takes any of these rotations to one of the given stages. */
+export const goesOn = (context: Context, of: readonly Rotatable[], stages: readonly Stage[]): boolean =>
+  of.some((name) => rotationOf(context)?.has(name) === true && stages.includes(stageOf(context.inventory, name)));

@@ -7,23 +7,26 @@ import { PAUSE } from './deliver-artifacts.ts';
 import { isNewNode } from './network.ts';
 import { install, type Installation } from './steps/install.ts';
 import { rolledOut } from './rollout/index.ts';
-import { onceImported } from './runtime.ts';
+import { afterImageImports } from './runtime.ts';
 
 export const kubelet: Phase<Context> = {
   id: 'kubelet',
   title: 'Kubelet',
   summary: 'Starts the kubelet, which registers the node; running kubelets are updated in batches.',
   plan(context) {
-    // DaemonSets have their pods on a new node as soon as it is registered.
+    // DaemonSet pods start as soon as a new node registers, so the sandbox image must already be imported.
     const installations = install(context, component)
-      .map(onceImported(context, [PAUSE]))
-      .map(besideTheNetwork(context));
+      .map(afterImageImports(context, [PAUSE]))
+      .map(inEndpointLane(context));
     return startedWithApi(context, installations).flatMap(rolledOut(context));
   },
 };
 
-/** Its first start waits for the API, in the lane of the endpoint that it gets there by: what the network needs is written meanwhile, and not when all wait for that. */
-function besideTheNetwork(context: Context): (installation: Installation) => Installation {
+/**
+ * A new kubelet's first start waits for the API, so it moves to the lane of the API endpoint. The pod network's files are then written
+ * during that wait instead of after it.
+ */
+function inEndpointLane(context: Context): (installation: Installation) => Installation {
   return (installation) => {
     const { host, inputs, start } = installation;
     if (start === undefined || !isNewNode(context, host)) return installation;

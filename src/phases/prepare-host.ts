@@ -10,11 +10,12 @@ import { stepId, type Desired } from '../engine/step.ts';
 import { RETIRED_HOST_FILES } from '../formats/migrations.ts';
 import { formats } from '../formats/versions.ts';
 import { MADE_WITH, madeWithText } from '../view/fixed.ts';
-import { artefactNames, artefactVersion } from './deliver-artifacts.ts';
+import { recordedProviders } from '../view/installed-providers.ts';
+import { artifactNames, artifactVersion } from './deliver-artifacts.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
 import { stopForeign } from './foreign/units.ts';
 import { recordIdentity, recordRotations } from './context/identity.ts';
-import { noteCutOff } from './revive.ts';
+import { recordExpiredUnits } from './restart-expired.ts';
 import { install, stepsOf } from './steps/install.ts';
 
 export const prepareHost: Phase<Context> = {
@@ -23,7 +24,7 @@ export const prepareHost: Phase<Context> = {
   summary: 'Records what will be on the host, loads kernel modules and sets the kernel parameters that nodes need.',
   plan: (context) => [
     ...stopForeign(context),
-    ...plannedHosts(context).flatMap((host) => noteCutOff(context, host)),
+    ...plannedHosts(context).flatMap((host) => recordExpiredUnits(context, host)),
     ...plannedHosts(context).flatMap((host) => [...record(context, host), ...modules(context, host), ...retiredFiles(context, host)]),
     ...stepsOf(install(context, node)),
     ...recordIdentity(context),
@@ -32,17 +33,18 @@ export const prepareHost: Phase<Context> = {
   ],
 };
 
-/** What will be on the host, for whoever reads it there. Reset goes by what was written down before each thing was done. */
+/** Writes an informational list of what is installed on the host. Reset relies instead on the records written before each change. */
 function record(context: Context, host: Host): Desired[] {
   const declared = declarations(context, host).map(({ declaration }) => declaration);
   const state = {
     version: formats.hostRecords.version,
     cluster: context.cluster.name,
     host: host.name,
+    ...recordedProviders(context.cluster),
     units: declared.flatMap(({ unit }) => (unit ? [unit.name] : [])),
     users: declared.flatMap(({ user }) => (user ? [user.name] : [])),
     packages: packagesIn(declarations(context, host)).map(({ name }) => name),
-    artefacts: artefactNames(context, host).map((name) => `${name}/${artefactVersion(context, host, name)}`),
+    artefacts: artifactNames(context, host).map((name) => `${name}/${artifactVersion(context, host, name)}`),
   };
   return [
     {
@@ -85,7 +87,7 @@ function retiredFiles(context: Context, host: Host): Desired[] {
   ];
 }
 
-/** A kernel that has the features needs no modules; one that has them as modules may not have loaded them yet. */
+/** Loads the required kernel modules that are not built in or already loaded. */
 function modules(context: Context, host: Host): Desired[] {
   const { unloaded = [], unfilteredBridges = [] } = context.facts[host.name]!.kernelFeatures;
   if (!isNode(host) || !kernelModules.some((name) => unloaded.includes(name))) return [];
@@ -99,7 +101,7 @@ function modules(context: Context, host: Host): Desired[] {
         kind: 'script',
         script: [
           `for m in ${kernelModules.join(' ')}; do [ -d /sys/module/$m ] || note modules "$m"; done`,
-          // br_netfilter comes with all of them on, and stays for as long as there is a bridge.
+          // Loading br_netfilter turns all of these on, and the module stays loaded as long as a bridge exists.
           ...(unfilteredBridges.length > 0 && unloaded.includes('br_netfilter')
             ? ['for t in ip ip6 arp; do note sysctls "net.bridge.bridge-nf-call-${t}tables=0"; done']
             : []),

@@ -6,11 +6,11 @@ import type { Phase } from '../engine/phase.ts';
 import type { Desired } from '../engine/step.ts';
 import { plannedHosts, type Context } from './context/context.ts';
 import { delivery } from './deliver-artifacts.ts';
-import { neededForTurn, nodeGate } from './rollout/node-gate.ts';
+import { rolloutArtifacts, nodeGate } from './rollout/node-gate.ts';
 import { nodesFirst } from './rollout/turn.ts';
-import { readyStep, revivedStep, unitStep } from './steps/step-ids.ts';
+import { readyStep, expiredRestartStep, unitStep } from './steps/step-ids.ts';
 
-/** Of all units together; what waits for something else does so without ending, or ends every few seconds. */
+/** The restart limit for all units together. It is high because a unit that waits for a dependency may exit every few seconds. */
 const RESTARTS = 100;
 
 export const ready: Phase<Context> = {
@@ -22,7 +22,7 @@ export const ready: Phase<Context> = {
       const isWaitedFor = ({ component }: Declared): boolean => !nodesFirst(context) || component.rollout !== 'one-by-one';
       const started = declarations(context, host).filter((declared) => declared.declaration.unit && isWaitedFor(declared));
       const units = started.map(({ declaration }) => declaration.unit!.name);
-      const brought = neededForTurn(context, host).map((name) => delivery(context, host, name));
+      const brought = rolloutArtifacts(context, host).map((name) => delivery(context, host, name));
       return [
         ...brought,
         {
@@ -38,12 +38,12 @@ export const ready: Phase<Context> = {
             followsStarts: true,
           },
           needs: [...started.map(({ component }) => unitStep(host, component)), ...brought.map(({ id }) => id)],
-          // Without an API server nothing here gets ready; when it cannot be started any more, nobody waits for it.
+          // No unit here becomes ready without an API server, so the wait is skipped if that fails to start.
           after: (nodesFirst(context) ? [] : controlPlanes(context.cluster)).map((server) => unitStep(server, kubeApiserver)),
           onlyIfAny: [
             ...started.map(({ component }) => unitStep(host, component)),
-            revivedStep(host, 'servers'),
-            revivedStep(host, 'node'),
+            expiredRestartStep(host, 'servers'),
+            expiredRestartStep(host, 'node'),
           ],
           ...nodeGate(context, host),
         },
@@ -51,7 +51,7 @@ export const ready: Phase<Context> = {
     }),
 };
 
-/** Says which are not. The exit status of `systemctl is-active` is 0 when any one of its units is active (systemctl(1)). */
+/** Fails and prints the units that are not active. `systemctl is-active` alone exits with 0 if any one unit is active (systemctl(1)). */
 const allActive = (units: readonly string[]): string => `set -- ${sh`${units}`}
 s_code=0
 for s_a in $(systemctl is-active "$@"); do [ "$s_a" = active ] || { echo "$1 is $s_a"; s_code=1; }; shift; done

@@ -1,14 +1,14 @@
-import { quote } from '../base/quote.ts';
-import { isNode, KUBECTL } from '../components/topology.ts';
+import { isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import { NODES_RECORD, REMOVED, removedNodes } from '../view/nodes.ts';
+import { removedNodes } from '../view/nodes.ts';
 import { plannedHosts, type Context } from './context/context.ts';
-import { applyManifest, untilDone } from './steps/manifests.ts';
-import { observerOf } from './nodes.ts';
+import { isRestore } from './context/intent.ts';
+import { observerOf } from './observer.ts';
 import { readmitStep } from './steps/step-ids.ts';
+import { readmitNodes } from './tasks/remove-node.ts';
 
-/** Lets the kubelets of such hosts register their nodes again, when the cluster file has them again. */
+/** Lets hosts that were removed as dead register their nodes again, once they are back in the cluster file. */
 export const removedHosts: Phase<Context> = {
   id: 'removed-hosts',
   title: 'Removed hosts',
@@ -23,9 +23,9 @@ export const removedHosts: Phase<Context> = {
         host: observer.name,
         lane: 'api',
         summary: `allow ${hosts.map(({ name }) => name).join(', ')} to rejoin after removal`,
-        action: { kind: 'script', script: untilDone(record(hosts, null), 60) },
+        action: readmitNodes.action({ nodes: hosts.map(({ name }) => name) }),
         // Restored data may date from before the host joined again.
-        drift: context.restoring === true,
+        drift: isRestore(context),
       },
     ];
   },
@@ -34,20 +34,4 @@ export const removedHosts: Phase<Context> = {
 function returningHosts(context: Context): Host[] {
   const removed = removedNodes(context);
   return plannedHosts(context).filter((host) => isNode(host) && removed.has(host.name));
-}
-
-/** Shell text for the observer: from now on the cluster refuses the kubelet of a host that cannot be cleaned. */
-export function refuseKubelet(context: Context, ...hosts: readonly Pick<Host, 'name'>[]): string {
-  const policy = context.render('cluster/removed-hosts.yaml.hbs', { removed: REMOVED, record: NODES_RECORD });
-  return `${applyManifest('removed-hosts', policy).script}
-s_refuse() {
-  ${KUBECTL} -n kube-system get configmap ${NODES_RECORD} -o name || ${KUBECTL} -n kube-system create configmap ${NODES_RECORD} || return 1
-  ${record(hosts, REMOVED)}
-}
-${untilDone('s_refuse', 60)}`;
-}
-
-function record(hosts: readonly Pick<Host, 'name'>[], value: string | null): string {
-  const patch = JSON.stringify({ data: Object.fromEntries(hosts.map(({ name }) => [name, value])) });
-  return `${KUBECTL} -n kube-system patch configmap ${NODES_RECORD} --type merge -p ${quote(patch)}`;
 }

@@ -1,19 +1,20 @@
 import { SlipwayError } from '../base/errors.ts';
 import { sh, type Shell } from '../base/quote.ts';
-import { size } from '../base/words.ts';
+import { list, size } from '../base/words.ts';
 import { API_ENDPOINT_UNIT } from '../components/api-endpoint.ts';
 import { backup, STATE_COPIES } from '../components/backup.ts';
 import { DATA, etcd, LOCAL_ETCDCTL } from '../components/etcd.ts';
-import { components } from '../components/index.ts';
+import { componentsOf } from '../components/index.ts';
 import { API_SERVER_UNIT } from '../components/kube-apiserver.ts';
 import { node } from '../components/node.ts';
+import { podNetworkOf, networkUnits } from '../components/provider.ts';
 import { controlPlanes, etcdMembers, isEtcdMember, isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Emit } from '../engine/events.ts';
 import type { Phase } from '../engine/phase.ts';
 import { deleting, OPERATOR, stepId, waiting, type Desired, type StepId } from '../engine/step.ts';
 import {
-  begunSize,
+  partialRestoreSize,
   END_RESTORE,
   hasData,
   keptData,
@@ -26,19 +27,20 @@ import {
   type Restore,
 } from '../view/members.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
-import { FORGET_IDENTITY } from './foreign/units.ts';
-import { REGISTER, restartAfterRestore } from './nodes.ts';
-import { removalSummary, removeAgain, removedHostNames } from './restore-hosts.ts';
-import { LOG_BYTES, MAKE_ROOM, restoredData, revisionAt, START_API } from './restore.ts';
+import { isRestore } from './context/intent.ts';
+import { DELETE_RENEWED_KUBELET_CERTS } from './foreign/units.ts';
+import { removalSummary, removedHostNames } from './restore-hosts.ts';
+import { LOG_BYTES, FREE_SPACE, restoredData, revisionAt, START_API } from './restore.ts';
 import { hasUnit, isLoaded } from './rollout/turn.ts';
 import { installOn } from './steps/install.ts';
-import { tellAnew } from './steps/tell-anew.ts';
+import { removeRestoredNodes } from './tasks/remove-node.ts';
+import { restartRestoredServices } from './tasks/services.ts';
 
-/** The snapshot of a backup, as far as a plan needs it. */
+/** The details of a backup's snapshot that a plan needs. */
 export interface SnapshotToRestore {
   sha256: string;
   size: number;
-  /** Names this restore, unless it goes on with one that was begun. */
+  /** Identifies this restore, unless it resumes an earlier one. */
   run: string;
   /** When the run began, in ms since the epoch. */
   at: number;
@@ -57,7 +59,7 @@ interface Work {
   needs: StepId[];
 }
 
-/** All members get their data from one snapshot. Nothing is stopped before all of them have it, and the API serves again only when etcd does. */
+/** Restores all members from one snapshot. Nothing is stopped until every member has it, and the API restarts only once etcd responds. */
 export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
   id: 'restore-backup',
   title: 'Restore etcd',
@@ -65,14 +67,15 @@ export const restoreBackup = (snapshot: SnapshotToRestore): Phase<Context> => ({
   plan(context) {
     const { cluster } = context;
     const members = etcdMembers(cluster);
-    // The token of the new etcd: members that had no part in this restore are never taken for its own.
+    // The new etcd cluster token, which keeps out members that were not part of this restore.
     const name = prefixOf(snapshot) + snapshot.run;
     const lacking = lackingMembers(context, snapshot);
-    // Those that the apply of an earlier run has begun to make are left to apply again: no node may know them yet.
-    const servers = begunWith(context, snapshot)?.fresh
+    // API servers that an earlier run's apply began to install are left to apply again, because nodes may not know them yet.
+    const servers = unfinishedRestoreFrom(context, snapshot)?.fresh
       ? []
       : controlPlanes(cluster).filter((host) => isLoaded(context, host, API_SERVER_UNIT));
-    // Also one that runs behind a mask or without its file: it would serve what it remembers. That one is started by apply, which mends its unit.
+    // Includes an API server whose unit is masked or has no file, since it would serve stale cached data. Apply repairs and starts that
+    // one.
     const stopping = lacking.length === 0 ? [] : controlPlanes(cluster).filter((host) => hasUnit(context, host, API_SERVER_UNIT));
     const step = (host: Host, slug: string): StepId => stepId(host.name, 'restore', slug);
     const script = (host: Host, slug: string, { summary, text, needs }: Work): Desired => ({
@@ -145,7 +148,7 @@ sync ${RESTORED_FROM}`,
       })),
       script(members[0]!, 'room', {
         summary: 'free space in etcd if it was full when backed up',
-        text: MAKE_ROOM,
+        text: FREE_SPACE,
         needs: members.map((member) => step(member, 'serves')),
       }),
       ...servers.map((host) =>
@@ -155,30 +158,31 @@ sync ${RESTORED_FROM}`,
           needs: [step(members[0]!, 'room')],
         }),
       ),
-      ...servers.slice(0, removed.length > 0 ? 1 : 0).map((host) =>
-        script(host, 'removed', {
-          summary: removalSummary(removed),
-          // As early as possible. A webhook may refuse it until the nodes are back: the second half of the restore then does it.
-          text: `(\n${removeAgain(context, removed)}\n) || :`,
-          needs: [step(host, 'api')],
-        }),
-      ),
-      ...servers.slice(0, 1).map((host) =>
-        script(host, 'services', {
-          summary: 'restart cluster services that are backing off from the API',
-          // The snapshot may be from before a rotation. In the middle of one the servers disagree, which stops no restore: its end tells them anew.
-          text: `${restartAfterRestore(context)}\n(\n${tellAnew(cluster)}\n) || :`,
-          needs: servers.map((server) => step(server, 'api')),
-        }),
-      ),
-      // Where all control planes are new, apply starts their API servers, and then the nodes anew.
+      ...servers.slice(0, removed.length > 0 ? 1 : 0).map((host): Desired => ({
+        id: step(host, 'removed'),
+        host: host.name,
+        summary: removalSummary(removed),
+        // As early as possible. A webhook may refuse it until the nodes are back: the second half of the restore then does it.
+        action: removeRestoredNodes.action({ nodes: removed, optional: true }),
+        needs: [step(host, 'api')],
+      })),
+      ...servers.slice(0, 1).map((host): Desired => ({
+        id: step(host, 'services'),
+        host: host.name,
+        summary: 'restart cluster services that are backing off from the API',
+        // The snapshot may predate a CA rotation. If one is in progress, the API servers disagree, and its last stage republishes the CAs.
+        action: restartRestoredServices.action({ republish: true }),
+        needs: servers.map((server) => step(server, 'api')),
+      })),
+      // If all control planes are new, apply starts their API servers and then restarts the nodes.
       ...(servers.length === 0 ? [] : cluster.hosts)
-        .filter((host) => isNode(host) && isLoaded(context, host, 'kubelet.service') && isLoaded(context, host, 'flanneld.service'))
+        .filter((host) => isNode(host) && ['kubelet.service', ...networkUnits(context)].every((unit) => isLoaded(context, host, unit)))
         .map((host) =>
           script(host, 'node', {
-            summary: 'restart the kubelet, flanneld and kube-proxy',
-            // The run that follows lets in a node that the data have as removed, and tells one of servers that it does not know.
-            text: `${startEndpoint(context, host)}(\n${REGISTER}) || systemctl try-restart --no-block kube-proxy.service`,
+            summary: `restart ${list(['the kubelet', podNetworkOf(context).daemon ?? [], 'kube-proxy'].flat())}`,
+            // This may fail. The following run readmits a node that the restored data lists as removed, and updates an outdated server
+            // list.
+            text: `${startEndpoint(context, host)}(\n${podNetworkOf(context).registerScript}) || systemctl try-restart --no-block kube-proxy.service`,
             needs: servers.map((server) => step(server, 'api')),
           }),
         ),
@@ -186,46 +190,46 @@ sync ${RESTORED_FROM}`,
   },
 });
 
-/** The keys, certificates and authorities that the other daemons of a host have: those of the backup may be from before a rotation. */
+/** Rewrites the keys, certificates and CAs of the host's other daemons, because those in the backup may predate a rotation. */
 function keysOn(context: Context, host: Host): Desired[] {
   const { files } = stateOf(context, host);
-  const keys = installOn(context, host, ...components.filter((component) => ![etcd, node, backup].includes(component)))
+  const keys = installOn(context, host, ...componentsOf(context).filter((component) => ![etcd, node, backup].includes(component)))
     .flatMap(({ inputs }) => inputs)
     .filter(({ action }) => action.kind === 'file' && 'ref' in action.content && files[action.path] !== undefined);
   const forget: Desired = {
     id: stepId(host.name, 'restore', 'identity'),
     host: host.name,
     summary: 'discard the kubelet’s automatically renewed certificate',
-    action: { kind: 'script', script: FORGET_IDENTITY },
+    action: { kind: 'script', script: DELETE_RENEWED_KUBELET_CERTS },
     onlyIfAny: keys.map(({ id }) => id),
   };
   return [...keys, forget];
 }
 
-/** It was stopped where it knew other authorities. */
+/** Starts the API endpoint, which was stopped if it had other CAs. */
 const startEndpoint = (context: Context, host: Host): Shell =>
   isLoaded(context, host, API_ENDPOINT_UNIT) ? sh`systemctl start ${API_ENDPOINT_UNIT}\n` : '';
 
-/** From here on it is the state directory of who restores that counts, be it an older one. */
+/** Deletes the hosts' copies of the state directory: from now on the one used for the restore is authoritative, even if it is older. */
 const forgetCopies = sh`rm -rf ${STATE_COPIES}`;
 
 const prefixOf = ({ sha256 }: Pick<SnapshotToRestore, 'sha256'>): string => `restore-${sha256.slice(0, 16)}-`;
 
 /** The restore from the same snapshot that an earlier run has left unfinished. */
-export function begunWith(context: Context, snapshot: Pick<SnapshotToRestore, 'sha256'>): Restore | undefined {
+export function unfinishedRestoreFrom(context: Context, snapshot: Pick<SnapshotToRestore, 'sha256'>): Restore | undefined {
   const begun = unfinishedRestore(context);
   return begun?.name.startsWith(prefixOf(snapshot)) ? begun : undefined;
 }
 
-/** Those that get the data of the snapshot: all or none. */
+/** The members that need the snapshot's data: all or none. */
 const lackingMembers = (context: Context, snapshot: SnapshotToRestore): readonly Host[] =>
-  begunWith(context, snapshot) ? [] : etcdMembers(context.cluster);
+  unfinishedRestoreFrom(context, snapshot) ? [] : etcdMembers(context.cluster);
 
-/** What an earlier run with the same backup did is not done again. */
-export const warnOfBegun =
+/** Warns that this run resumes an earlier restore from the same backup instead of repeating it. */
+export const warnOfResumedRestore =
   (snapshot: SnapshotToRestore) =>
   (context: Context, { emit }: { emit: Emit }): void => {
-    if (begunWith(context, snapshot) === undefined) return;
+    if (unfinishedRestoreFrom(context, snapshot) === undefined) return;
     emit({
       code: 'warning',
       message: 'a restore from this backup was started but did not finish: this run resumes it, and keeps what was written to etcd since',
@@ -233,11 +237,14 @@ export const warnOfBegun =
     });
   };
 
-/** Throws RESTORE_NO_SPACE (refused) before anything is sent: the snapshot, the data made of it, and a new log lie beside the data for a while. */
-export function refuseWithoutRoom(context: Context, snapshot: SnapshotToRestore): void {
+/**
+ * Throws RESTORE_NO_SPACE (refused) before anything is sent. The snapshot, the restored data and a new write-ahead log are temporarily
+ * stored next to the current data.
+ */
+export function refuseWithoutSpace(context: Context, snapshot: SnapshotToRestore): void {
   for (const host of lackingMembers(context, snapshot)) {
     const { name } = host;
-    const needed = 2 * snapshot.size + LOG_BYTES - begunSize(context, host);
+    const needed = 2 * snapshot.size + LOG_BYTES - partialRestoreSize(context, host);
     const free = context.facts[name]?.disks.find(({ path }) => path === DATA)?.free;
     if (free === undefined || free >= needed) continue;
     throw new SlipwayError(`${size(free)} are free for ${DATA}, and the backup data needs ${size(needed)}`, {
@@ -249,16 +256,16 @@ export function refuseWithoutRoom(context: Context, snapshot: SnapshotToRestore)
   }
 }
 
-/** Who goes on with the cluster is done with the restore, and means another one when he names the same backup again. */
+/** Any other change to the cluster closes an unfinished restore, so restoring the same backup later starts over. */
 export const endRestore: Phase<Context> = {
   id: 'end-restore',
   title: 'Finish a restore',
   summary: 'Marks an unfinished restore as finished.',
   plan(context) {
     const planned = plannedHosts(context).filter(isEtcdMember);
-    // One that joins has nothing to note: the others do.
+    // A joining member has no restore to close, so close it on the existing members.
     const members = planned.every((host) => hasData(context, host)) ? planned : etcdMembers(context.cluster);
-    return (context.restoring ? [] : members)
+    return (isRestore(context) ? [] : members)
       .filter((host) => restoredFrom(context, host)?.ended === false)
       .map(({ name }) => ({
         id: stepId(name, 'restore', 'end'),
@@ -270,7 +277,7 @@ export const endRestore: Phase<Context> = {
   },
 };
 
-/** Deletes what restores have put aside, and ends one that was begun. */
+/** Deletes the data that restores have set aside, and closes an unfinished restore. */
 export const discardKept: Phase<Context> = {
   id: 'discard-kept',
   title: 'Delete data kept by restores',

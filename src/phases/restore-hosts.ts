@@ -1,12 +1,10 @@
 import { SlipwayError } from '../base/errors.ts';
-import type { Shell } from '../base/quote.ts';
-import { scriptOf } from '../base/scripts.ts';
 import { several } from '../base/words.ts';
-import { apiEndpoint, CONFIG } from '../components/api-endpoint.ts';
 import { etcd } from '../components/etcd.ts';
 import { kubeApiserver } from '../components/kube-apiserver.ts';
 import { kubelet } from '../components/kubelet.ts';
-import { isNode, isServer, KUBECTL, nodeAddress } from '../components/topology.ts';
+import { endpointOf } from '../components/provider.ts';
+import { isNode, isServer, nodeAddress } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import { domainComplaint } from '../config/syntax.ts';
 import type { Phase } from '../engine/phase.ts';
@@ -16,29 +14,29 @@ import { knownMembers, unfinishedRestore } from '../view/members.ts';
 import { registeredNodes, removedNodes } from '../view/nodes.ts';
 import { stateOf, type Context } from './context/context.ts';
 import { stagesOn } from './context/identity.ts';
-import { isToCome, keepingSettings } from './context/keeping.ts';
-import { observerOf } from './nodes.ts';
-import { refuseKubelet } from './removed-hosts.ts';
+import { hasNotJoined, withInstalledSettings } from './context/as-installed.ts';
+import { observerOf } from './observer.ts';
 import { isPending } from './steps/drift.ts';
 import { installOn } from './steps/install.ts';
-import { apiStep, fileStep, readyStep } from './steps/step-ids.ts';
+import { apiStep, readyStep } from './steps/step-ids.ts';
+import { removeRestoredNodes } from './tasks/remove-node.ts';
 
 /**
- * Whether a repair cannot finish the restore: a host has to be installed, has another address or other control planes, or gets the keys from before a
- * rotation. An interrupted restore may have erased the signs of that. `context`: from before the restore changes anything.
+ * Whether a repair cannot finish the restore: a host has to be installed, has another address or other control planes, or gets the keys
+ * from before a rotation. An interrupted restore may have erased the signs of that. `context`: from before the restore changes anything.
  */
 export function needsFullApply(found: Context): boolean {
-  const context = keepingSettings(found);
+  const context = withInstalledSettings(found);
   const isUninstalled = (host: Host): boolean =>
     installOn(context, host, etcd, kubeApiserver, kubelet).some(({ start }) => !(start!.id in stateOf(context, host).recorded));
   const hasMoved = (host: Host): boolean => {
     const { issuedFor } = context.inventory.certificates[`${host.name}/${isNode(host) ? 'kubelet-server' : 'etcd-peer'}`] ?? {};
     return issuedFor?.['IP addresses']?.split(' ').includes(nodeAddress(host)) !== true;
   };
-  const hasOtherServers = (host: Host): boolean =>
-    installOn(context, host, apiEndpoint).some(({ inputs }) =>
-      inputs.some((step) => step.id === fileStep(host, apiEndpoint, CONFIG) && isPending(context, step)),
-    );
+  const hasOtherServers = (host: Host): boolean => {
+    const step = endpointOf(context).serverListStep?.(context, host);
+    return step !== undefined && isPending(context, step);
+  };
   const hasOtherKeys = (host: Host): boolean => isServer(host) && stagesOn(context, host) !== stagesTaken(context.inventory);
   return (
     unfinishedRestore(context) !== undefined ||
@@ -55,11 +53,14 @@ export function removedHostNames(context: Context, noted: readonly string[]): st
   return [...new Set(names)].filter((name) => domainComplaint(name) === undefined).sort();
 }
 
-/** A cluster file from the time of the backup still lists them, and the restore would install them again. Throws RESTORE_HOST_REMOVED (refused). */
+/**
+ * A cluster file from the time of the backup still lists them, and the restore would install them again. Throws RESTORE_HOST_REMOVED
+ * (refused).
+ */
 export function refuseRemovedHosts(context: Context, noted: readonly string[]): void {
   const removed = new Set(removedHostNames(context, noted));
   const members = knownMembers(context)?.members.map(({ name }) => name) ?? [];
-  const isOutside = (host: Host): boolean => apiIsCurrent(context) && isToCome(context, host) && !members.includes(host.name);
+  const isOutside = (host: Host): boolean => apiIsCurrent(context) && hasNotJoined(context, host) && !members.includes(host.name);
   const names = context.cluster.hosts.filter((host) => removed.has(host.name) || isOutside(host)).map(({ name }) => name);
   if (names.length === 0) return;
   const [was, it] = names.length === 1 ? ['was', 'it'] : ['were', 'them'];
@@ -72,10 +73,6 @@ export function refuseRemovedHosts(context: Context, noted: readonly string[]): 
 }
 
 export const removalSummary = (names: readonly string[]): string => `keep removed hosts out of the cluster: ${several(names)}`;
-
-/** Shell text for a control plane: refuses the kubelets of these hosts, and deletes the nodes that the restored data have for them. */
-export const removeAgain = (context: Context, names: readonly string[]): Shell =>
-  `${refuseKubelet(context, ...names.map((name) => ({ name })))}\n${scriptOf('phases/delete-nodes', { KUBECTL, NODES: names })}`;
 
 export const keepRemoved = (names: readonly string[]): Phase<Context> => ({
   id: 'keep-removed',
@@ -91,7 +88,7 @@ export const keepRemoved = (names: readonly string[]): Phase<Context> => ({
         id: stepId(observer.name, 'removed-hosts', 'keep'),
         host: observer.name,
         summary: removalSummary(readmitted),
-        action: { kind: 'script', script: removeAgain(context, readmitted) },
+        action: removeRestoredNodes.action({ nodes: readmitted, optional: false }),
         drift: true,
         // Admission webhooks need their nodes.
         after: [apiStep(observer), ...context.cluster.hosts.map(readyStep)],

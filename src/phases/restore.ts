@@ -14,20 +14,20 @@ import { isLoaded } from './rollout/turn.ts';
 import { untilDone } from './steps/manifests.ts';
 import { dataSize, secondsForData, hasData, hasDatabase, knownMembers, peerUrl, RESTORED_FROM } from '../view/members.ts';
 
-/** The host whose etcd is left is the one of the limit. */
+/** The surviving etcd member is the one host in the limit. */
 export interface RestoreFrom {
   /** Members that cannot be reached will never come back. */
   othersAreGone: boolean;
 }
 
-/** The one host of the plan becomes the only member of an etcd that has its data. `at`: when the run began, in ms since the epoch. */
+/** Makes the one planned host a single-member etcd cluster with its current data. `at`: when the run began, in ms since the epoch. */
 export const restoreMember = (at: number): Phase<Context> => ({
   id: 'restore-member',
   title: 'Restore etcd',
   summary: 'Rebuilds etcd as a single-member cluster from a surviving member; the previous data stays on the host.',
   plan: (context) =>
     plannedHosts(context).flatMap((host): Desired[] => {
-      // An earlier run may have come so far.
+      // An earlier run may have restored etcd already.
       const restored = knownMembers(context) !== undefined;
       const etcd: Desired = {
         id: stepId(host.name, 'restore', 'etcd'),
@@ -36,7 +36,7 @@ export const restoreMember = (at: number): Phase<Context> => ({
         action: { kind: 'script', script: restoreScript(context, host, at), timeoutSeconds: 3600 },
       };
       const first = restored ? etcdSpace.plan(context) : [etcd];
-      // Its clients: the API server beside it, and those that have no member of their own.
+      // The member's clients: the local API server, and those without a local member.
       const clients = controlPlanes(context.cluster).filter(
         (one) => (one === host || !isEtcdMember(one)) && isLoaded(context, one, API_SERVER_UNIT),
       );
@@ -54,7 +54,7 @@ export const restoreMember = (at: number): Phase<Context> => ({
 });
 
 /**
- * The controller manager and the scheduler go by what they saw before, until they have noticed that it is gone.
+ * Also restarts the controller manager and the scheduler, which would otherwise act on stale caches for a while.
  *
  * @see https://kubernetes.io/docs/tasks/administer-cluster/configure-upgrade-etcd/ ("Restoring an etcd cluster")
  */
@@ -62,8 +62,8 @@ export const START_API = `systemctl start --no-block kube-apiserver.service
 ${untilDone(`${KUBECTL} get --raw /readyz`, 120)}
 systemctl restart --no-block kube-controller-manager.service kube-scheduler.service`;
 
-/** Shell text for a member. An alarm comes along with restored data, and an API server that cannot write does not get ready. */
-export const MAKE_ROOM: Shell = `s_alarms=$(${LOCAL_ETCDCTL} --command-timeout=10s alarm list)
+/** Runs on a member. Restored data includes any NOSPACE alarm, and an API server that cannot write never becomes ready. */
+export const FREE_SPACE: Shell = `s_alarms=$(${LOCAL_ETCDCTL} --command-timeout=10s alarm list)
 case $s_alarms in *NOSPACE*) ${DEFRAG_SCRIPT} space ;; esac`;
 
 /** @see https://etcd.io/docs/v3.6/op-guide/recovery/ */
@@ -75,16 +75,17 @@ function restoreScript(context: Context, host: Host, at: number): Shell {
     revision: revisionAt(at),
     untilItAnswers: untilDone('s_answers', 120 + secondsForData(dataSize(context, host))),
   });
-  return `${restoredData(context, host)}\n${script}${MAKE_ROOM}`;
+  return `${restoredData(context, host)}\n${script}${FREE_SPACE}`;
 }
 
 /**
- * The revision from which restored data go on. No snapshot tells how far earlier restores have taken a cluster, and the hosts that knew may be gone: so it
- * goes by the clock, ten thousand in a second, which is more than a cluster keeps writing. It has 14 digits until the year 2286.
+ * The revision at which restored data continues. A snapshot does not show which revision earlier restores reached, and the hosts that knew
+ * may be gone. So it is derived from the clock, at 10,000 per second, which exceeds any sustained write rate. It has 14 digits until the
+ * year 2286.
  */
 export const revisionAt = (ms: number): number => 10 * ms;
 
-/** The shell functions with which a member gets other data, wherever they come from. */
+/** The shell functions that replace a member's data, from any source. */
 export function restoredData(context: Context, host: Host): Shell {
   return context.render('etcd/restored-data.sh.hbs', {
     data: DATA,
@@ -95,7 +96,7 @@ export function restoredData(context: Context, host: Host): Shell {
   });
 }
 
-/** Without a quorum nothing mends a unit, so that etcd comes first. */
+/** Only a warning: a unit cannot be repaired without quorum, so etcd has to be restored first. */
 export function warnOfUnstartedApi(context: Context, { emit }: { emit: Emit }): void {
   const host = plannedHosts(context)[0]!;
   if (!isControlPlane(host) || isLoaded(context, host, API_SERVER_UNIT)) return;
@@ -106,13 +107,13 @@ export function warnOfUnstartedApi(context: Context, { emit }: { emit: Emit }): 
   });
 }
 
-/** A new log beside the data. */
+/** The disk space for a new write-ahead log. */
 export const LOG_BYTES = 256 * 2 ** 20;
 
 /**
- * Throws RESTORE_NEEDLESS (refused) while etcd has its quorum, RESTORE_NO_DATA (refused) where there is nothing to restore from, RESTORE_OTHERS
- * (refused) while another host with data of etcd is there: the two would go on with histories of their own; RESTORE_UNREACHABLE (refused) while others
- * may be there and nobody has said that they are gone; RESTORE_NO_SPACE (refused).
+ * Throws (all refused): RESTORE_NEEDLESS while etcd has quorum; RESTORE_NO_DATA if there is nothing to restore from; RESTORE_OTHERS if
+ * another reachable host has etcd data, because the two histories would diverge; RESTORE_UNREACHABLE if other members are unreachable and
+ * not confirmed as gone; and RESTORE_NO_SPACE.
  */
 export function refuseRestore(context: Context, { othersAreGone }: RestoreFrom): void {
   const host = plannedHosts(context)[0]!;

@@ -1,18 +1,16 @@
-import type { Shell } from '../base/quote.ts';
-import { scriptOf } from '../base/scripts.ts';
-import { ETCDCTL } from '../components/etcd.ts';
-import { kubeApiserver, toldFiles } from '../components/kube-apiserver.ts';
-import { controlPlanes, KUBECTL } from '../components/topology.ts';
+import { kubeApiserver, publishedCaFlags } from '../components/kube-apiserver.ts';
+import { controlPlanes } from '../components/topology.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired } from '../engine/step.ts';
 import { ENCRYPTED_BY, encryptionKeyName, stageOf, type Rotatable } from '../pki/rotation.ts';
-import type { Authority } from '../pki/types.ts';
+import type { CaName } from '../pki/types.ts';
 import type { Context } from './context/context.ts';
-import { goesOn, replacesEnded } from './issue-certificates.ts';
-import { observerOf } from './nodes.ts';
-import { RESTART_OWN, untilDone } from './steps/manifests.ts';
-import { fileStep, revivedStep, rewrittenStep, servesStep } from './steps/step-ids.ts';
-import { tellingStep } from './steps/tell-anew.ts';
+import { goesOn, replacesExpiredCa } from './issue-certificates.ts';
+import { observerOf } from './observer.ts';
+import { fileStep, expiredRestartStep, rewrittenStep, healthyStep } from './steps/step-ids.ts';
+import { refreshStep } from './steps/refresh-clients.ts';
+import { reencrypt } from './tasks/reencrypt.ts';
+import { restartServices } from './tasks/services.ts';
 
 export const rotation: Phase<Context> = {
   id: 'rotation',
@@ -23,7 +21,7 @@ export const rotation: Phase<Context> = {
     const observer = observerOf(context);
     if (observer === undefined) return [];
     const drops = (name: Rotatable): boolean => goesOn(context, [name], ['drop']);
-    // Also where the run that dropped it did not come to its end.
+    // Also true if the run that dropped it was interrupted.
     const isDropped = (name: Rotatable): boolean => drops(name) || stageOf(context.inventory, name) === 'forget';
     const steps: Desired[] = [];
     const former = context.inventory.secrets['encryption-key']?.other;
@@ -32,46 +30,37 @@ export const rotation: Phase<Context> = {
         id: rewrittenStep,
         host: observer.name,
         summary: 'encrypt all Secrets and ConfigMaps with the new key',
-        action: { kind: 'script', script: rewriteAll(encryptionKeyName(former.generation)), timeoutSeconds: REWRITING },
+        action: reencrypt.action({ previous: `${ENCRYPTED_BY}${encryptionKeyName(former.generation)}:` }),
         lane: 'api',
       });
-    const served = controlPlanes(context.cluster).map((host) => servesStep(host, kubeApiserver));
+    const served = controlPlanes(context.cluster).map((host) => healthyStep(host, kubeApiserver));
     // A CA whose key is lost cannot cross-sign its successor, so the services must have read both.
     const switchesFromLost = goesOn(context, ['kubernetes'], ['use']) && context.inventory.authorities.kubernetes?.recovered === true;
-    if (READ_BY_SERVICES.some(isDropped) || switchesFromLost || replacesEnded(context, 'kubernetes'))
+    if (READ_BY_SERVICES.some(isDropped) || switchesFromLost || replacesExpiredCa(context, 'kubernetes'))
       steps.push({
         id: stepId(observer.name, 'rotation', 'services'),
         host: observer.name,
         summary: 'restart cluster services that use the old tokens and CAs',
-        action: { kind: 'script', script: RESTART_OWN },
+        action: restartServices.action({}),
         lane: 'api',
-        after: [...served, ...controlPlanes(context.cluster).map((host) => revivedStep(host, 'servers'))],
+        after: [...served, ...controlPlanes(context.cluster).map((host) => expiredRestartStep(host, 'servers'))],
       });
-    if (TOLD.some(isDropped)) {
-      // API servers read them again by themselves: none may have a turn to wait for.
+    if (PUBLISHED_CAS.some(isDropped)) {
+      // API servers reload these files automatically, so there may be no restart to wait for.
       const written = controlPlanes(context.cluster).flatMap((host) =>
-        toldFiles(context.cluster).map(({ value }) => fileStep(host, kubeApiserver, value)),
+        publishedCaFlags(context.cluster).map(({ value }) => fileStep(host, kubeApiserver, value)),
       );
-      steps.push(tellingStep(context.cluster, observer, { id: stepId(observer.name, 'rotation', 'told'), after: [...written, ...served] }));
+      steps.push(refreshStep(observer, { id: stepId(observer.name, 'rotation', 'told'), after: [...written, ...served] }));
     }
     return steps;
   },
 };
 
 /**
- * Their tokens are refused at once. Authorities they read again every five minutes (client-go, transport/ca_rotation.go): the former one vouches for its
- * successor meanwhile, and for none that another rotation brings.
+ * The rotations after which cluster services must restart. Their old tokens are rejected immediately. They reload CAs every five minutes
+ * (client-go, transport/ca_rotation.go); until then the previous CA cross-signs its successor, but not one from a further rotation.
  */
 const READ_BY_SERVICES: readonly Rotatable[] = ['service-account.key', 'kubernetes', 'kubelet-server'];
 
-/** Those that API servers tell extension API servers of. */
-const TOLD: readonly Authority[] = ['kubernetes', 'kubelet-client', 'front-proxy'];
-
-/** Seconds. */
-const REWRITING = 1800;
-
-/** What is written is encrypted with the new key. */
-function rewriteAll(formerKey: string): Shell {
-  const rewrite = scriptOf('phases/rewrite', { KUBECTL, MARK: `${ENCRYPTED_BY}${formerKey}:` });
-  return `s_etcdctl() { ${ETCDCTL} "$@"; }\n${rewrite}${untilDone('s_rewrite', 60)}`;
-}
+/** The CAs that API servers publish for extension API servers. */
+const PUBLISHED_CAS: readonly CaName[] = ['kubernetes', 'kubelet-client', 'front-proxy'];

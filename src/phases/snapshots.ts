@@ -2,7 +2,7 @@ import { SNAPSHOT_SERVICE, SNAPSHOT_TIMER, snapshots as component, SNAPSHOTS_PRO
 import type { Phase } from '../engine/phase.ts';
 import { waiting } from '../engine/step.ts';
 import type { Context } from './context/context.ts';
-import { etcdServes, timerStep, versionServes, type Timer } from './steps/etcd-timers.ts';
+import { afterEtcdReady, timerStep, afterApiUpgrade, type Timer } from './steps/etcd-timers.ts';
 import { install } from './steps/install.ts';
 
 const TIMER: Timer = { name: SNAPSHOT_TIMER, service: SNAPSHOT_SERVICE, probe: SNAPSHOTS_PROBE.name };
@@ -13,9 +13,9 @@ export const snapshots: Phase<Context> = {
   summary: 'Starts the timer that saves local snapshots on every etcd member.',
   plan: (context) =>
     install(context, component).flatMap(({ host, inputs: files }) => {
-      const inputs = files.map((step) => waiting(step, { after: versionServes(context) }));
+      const inputs = files.map((step) => waiting(step, { after: afterApiUpgrade(context) }));
       const timer = timerStep(context, { host, component, inputs, timer: TIMER, summary: 'start the timer for local etcd snapshots' });
       // The timer fires at once on a host that has been up for an hour.
-      return [...inputs, waiting(timer, { after: etcdServes(context) })];
+      return [...inputs, waiting(timer, { after: afterEtcdReady(context) })];
     }),
 };

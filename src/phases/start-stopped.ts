@@ -1,28 +1,28 @@
 import { sh } from '../base/quote.ts';
-import { components } from '../components/index.ts';
+import { componentsOf } from '../components/index.ts';
 import { loadUnits } from '../components/systemd.ts';
 import type { Phase } from '../engine/phase.ts';
 import { stepId, type Desired } from '../engine/step.ts';
 import { plannedHosts, stateOf, type Context } from './context/context.ts';
-import { endedUnits } from './issue-certificates.ts';
+import { expiredUnits } from './issue-certificates.ts';
 import { isPending } from './steps/drift.ts';
 import { installOn } from './steps/install.ts';
 import { runsAgainStep } from './steps/step-ids.ts';
 import { isStopped, untilRunning } from './rollout/turn.ts';
 
-/** Other settings are a wish of the cluster file, and for apply; that something runs is none. */
+/** Starting a stopped unit is a repair. Its changed settings are not, and are left to apply. */
 export const startStopped: Phase<Context> = {
   id: 'start-stopped',
   title: 'Start stopped units',
   summary: 'Starts stopped units that have pending changes, with their current settings.',
   plan: (context) =>
     plannedHosts(context).flatMap((host) =>
-      installOn(context, host, ...components).flatMap(({ component, start }): Desired[] => {
+      installOn(context, host, ...componentsOf(context)).flatMap(({ component, start }): Desired[] => {
         if (start === undefined || start.action.running === false) return [];
         const { name, path } = start.action;
         const { units } = stateOf(context, host);
-        // Without new certificates it would not come up: see revive.ts.
-        if (endedUnits(context).get(host.name)?.includes(name)) return [];
+        // The unit cannot start without new certificates; see restart-expired.ts.
+        if (expiredUnits(context).get(host.name)?.includes(name)) return [];
         if (!isPending(context, start) || !isStopped(context, host, name)) return [];
         const again = stepId(host.name, component.name, 'start-again');
         return [
@@ -33,7 +33,7 @@ export const startStopped: Phase<Context> = {
             drift: true,
             action: {
               kind: 'script',
-              // An apply that did not get to its start has left files that go only with each other.
+              // An interrupted apply may have written the unit's files without starting it, and those files only work together.
               script: [
                 sh`[ ! -e ${path} ] || ` + loadUnits(name),
                 sh`systemctl reset-failed ${name} 2>/dev/null || :`,

@@ -1,161 +1,108 @@
-import { sha256Of } from '../base/digest.ts';
-import type { Shell } from '../base/quote.ts';
-import { scriptOf } from '../base/scripts.ts';
-import { count } from '../base/words.ts';
-import { nameOf, type ManifestObject, type Manifests } from '../config/manifests.ts';
-import { KUBECTL } from '../components/topology.ts';
+import { catalog } from '../addons/catalog/index.ts';
+import { isCustomResource } from '../addons/data.ts';
+import { namedBy } from '../addons/live.ts';
+import type { ObjectSet } from '../addons/object-set.ts';
+import { titleOf, type UserAddon } from '../addons/user-addon.ts';
+import { isNode } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
-import { digestOfWish } from '../engine/plan.ts';
-import { RUN } from '../engine/state.ts';
-import { deleting, stepId, type Desired, type StepId } from '../engine/step.ts';
-import { appliedObjects, IF_MADE, MANIFESTS_RECORD, OBJECTS_PROBE, type AppliedObjects } from '../view/objects.ts';
-import { addonSteps } from './addons.ts';
-import { oncePerContext, stateOf, type Context } from './context/context.ts';
-import { dataIn } from './manifests/data.ts';
-import { DIGESTS_MANAGER } from './manifests/field-digests.ts';
-import { beforeOperators, pruningOf, type Pruning } from './manifests/pruning.ts';
-import { keptBy, presence, stub } from './manifests/record.ts';
-import { submissionOf, type Submission } from './manifests/submission.ts';
-import { serverSideApply, untilDone } from './steps/manifests.ts';
-import { observerOf } from './nodes.ts';
-import { editText } from './steps/ownership.ts';
+import { shortDigestOf } from '../engine/plan.ts';
+import { stepId, type Desired, type StepId } from '../engine/step.ts';
+import { builtInSteps, isDependency, RETRY_SECONDS } from './addons.ts';
+import { canRunPods, deferredAddons } from './addons/deferred.ts';
+import { prunings, wantedSets, type PlannedPruning } from './addons/compare.ts';
+import { applyStep, concernOf, pruneStep } from './addons/steps.ts';
+import { bundledImages } from './bundled-images.ts';
+import { plannedHosts, type Context } from './context/context.ts';
+import { helmSteps } from './helm.ts';
+import { observerOf } from './observer.ts';
+import { awaitedImages } from './runtime.ts';
+import { apiStep, readyStep } from './steps/step-ids.ts';
 
-/** The reference by which a step asks for the text of the manifests, which may hold secrets. */
-export const MANIFESTS_TEXT = 'manifests:text';
-
-/** The files compared with the cluster. */
-interface Comparison {
-  manifests: Manifests;
-  digest: string;
-  observer: Host;
-  found: AppliedObjects;
-  submission: Submission;
-  pruning: Pruning;
-}
-
-/** Undefined when the files were not read, or no control plane is part of the run. */
-export const compareManifests = oncePerContext((context): Comparison | undefined => {
-  const { manifests, deleteData = false } = context;
-  const observer = observerOf(context);
-  if (manifests === undefined || !observer) return undefined;
-  const found = appliedObjects(stateOf(context, observer));
-  const [submission, pruning] = [submissionOf(manifests, found), pruningOf(manifests, found, { deleteData })];
-  return { manifests, digest: sha256Of(manifests.text), observer, found, submission, pruning };
-});
-
-/** The bytes that MANIFESTS_TEXT refers to. */
-export function manifestsInput(context: Context): Buffer {
-  const { objects, digests } = compareManifests(context)!.submission;
-  return Buffer.from(objects + digests);
-}
-
-/** Last: what is applied here may need nodes to run on. */
 export const userManifests: Phase<Context> = {
   id: 'user-manifests',
-  title: 'Your manifests',
+  title: 'Your add-ons',
   summary:
-    'Applies spec.addons.manifests and prunes objects that are no longer in these files; objects with user data only with --delete-data.',
+    'Applies spec.addons.manifests, kustomize and charts, and prunes objects that have left them; objects with user data only with --delete-data.',
   plan(context) {
-    const compared = compareManifests(context);
-    if (compared === undefined) return [];
-    return [
-      ...(compared.manifests.objects.length > 0 ? [applyStep(context, compared)] : []),
-      ...(compared.pruning.isDue ? [pruneStep(compared)] : []),
-    ];
+    const observer = observerOf(context);
+    if (context.userAddons === undefined || !observer) return [];
+    const deferred = deferredAddons(context);
+    const steps = context.userAddons.filter((addon) => !deferred.includes(addon)).map((addon) => addonStep(context, observer, addon));
+    // A deferred chart may be the one that takes over what another add-on no longer lists.
+    return [...steps, ...(deferred.length > 0 ? [] : pruneSteps(context, observer))];
   },
 };
 
-const applyId = (observer: Host): StepId => stepId(observer.name, 'user-manifests', 'apply');
+const idOf = (observer: Host, work: 'apply' | 'prune', { name, source }: Pick<ObjectSet, 'name' | 'source'>): StepId =>
+  stepId(observer.name, userManifests.id, source === 'manifests' ? work : `${work}-${name}`);
 
-function applyStep(context: Context, compared: Comparison): Desired {
-  const { manifests, digest, observer, found, submission } = compared;
-  const { overwritten, preserved } = submission;
-  const asKept = keptBy(found);
-  return {
-    id: applyId(observer),
-    host: observer.name,
-    summary: [
-      `apply ${manifests.objects.length === 1 ? 'the object' : `${manifests.objects.length} objects`} of spec.addons.manifests`,
-      ...(overwritten.length > 0 ? [`overwriting external changes: ${editText(overwritten)}`] : []),
-      ...(preserved.length > 0 ? [`except fields that other controllers own: ${editText(preserved)}`] : []),
-    ].join(', '),
-    action: {
-      kind: 'script',
-      script: applyScript(compared),
-      stdin: [MANIFESTS_TEXT],
-      done: {
-        probe: OBJECTS_PROBE.name,
-        lines: [`manifests ${digest}`, ...manifests.lasting.map((object) => `object ${presence(asKept(object))}`)],
-        stamp: 'manifests',
-      },
-    },
-    // The script also depends on the state of the cluster, which is no part of what the files ask for.
-    wanted: digestOfWish(digest),
-    // The cluster knows it whichever control plane has applied them.
-    ...(found.manifests === digest ? { drift: true } : {}),
-    // What the user's own may need.
-    after: addonSteps(context),
-  };
+function summaryOf({ set, chart }: UserAddon): string {
+  if (chart) return `install ${chart.chart.name} ${chart.chart.version} as the Helm release ${chart.namespace}/${chart.name}`;
+  return `apply ${set.entries.length === 1 ? 'the object' : `${set.entries.length} objects`} of ${titleOf(set)}`;
 }
 
-function pruneStep({ manifests, digest, observer, found, pruning }: Comparison): Desired {
-  const { deleted, needed, unmanaged } = pruning;
-  const names = (objects: readonly ManifestObject[]): string => objects.map(nameOf).join(', ');
-  const described = (object: ManifestObject): string => [nameOf(object), dataIn(object, found) ?? []].flat().join(', ');
-  const parts = [
-    ...(deleted.length > 0 ? [`delete ${count(deleted.length, 'object')} no longer in spec.addons.manifests`] : []),
-    ...(needed.length > 0 ? [`keep but stop tracking objects that left spec.addons.manifests and are still needed: ${names(needed)}`] : []),
-    ...(unmanaged.length > 0 ? [`leave what is not of spec.addons.manifests, though it is listed there: ${names(unmanaged)}`] : []),
-  ];
-  return {
-    id: stepId(observer.name, 'user-manifests', 'prune'),
-    host: observer.name,
-    summary: parts.join('; ') || 'update the record of applied objects',
-    action: { kind: 'script', script: pruneScript(digest, pruning) },
-    ...deleting(deleted.map((object) => ({ what: described(object) }))),
-    drift: false,
-    ...(manifests.objects.length === 0 ? { undoes: [applyId(observer)] } : {}),
-  };
-}
-
-const begin = (): Shell => scriptOf('phases/user-manifests', { RECORD: MANIFESTS_RECORD, APPLY: serverSideApply(MANIFESTS_RECORD), RUN });
-
-/** What a missing kind or namespace makes fail comes right when the rest was applied; what the API server calls wrong stays wrong. */
-function applyScript({ manifests: { objects, lasting }, digest, submission }: Comparison): Shell {
-  const bytes = Buffer.byteLength(submission.objects);
-  const apply = scriptOf('phases/apply-user-manifests', {
-    ...{ KUBECTL, RECORD: MANIFESTS_RECORD, APPLY: serverSideApply(MANIFESTS_RECORD), ANNOTATE: serverSideApply(DIGESTS_MANAGER) },
-    ...{ BYTES: bytes + Buffer.byteLength(submission.digests), OBJECT_BYTES: bytes },
-    ...{ WANTED: objects.map(stub).join('\n'), LASTING: lasting.map(stub).join('\n'), DIGEST: digest },
-  });
-  return begin() + apply + untilDone('s_apply', 60, WRONG);
-}
-
-/** Said by the API server of what no second attempt makes right. */
-const WRONG = [
-  '* is invalid: *',
-  '*unknown field *',
-  '*strict decoding error*',
-  '*failed to create typed patch object*',
-  '*(BadRequest)*',
-  '*denied the request*',
-  '*violates PodSecurity*',
-  '*error parsing *',
-  '*error converting *',
-];
-
-function pruneScript(digest: string, { deleted, record }: Pruning): Shell {
-  const prune = scriptOf('phases/prune-user-manifests', {
-    ...{ KUBECTL, RECORD: MANIFESTS_RECORD, LIVE: STUBS },
+function addonStep(context: Context, observer: Host, addon: UserAddon): Desired {
+  const { dependsOn, timeoutSeconds, chart } = addon;
+  const set = wantedSets(context).get(addon.set.name)!;
+  const all = context.userAddons!;
+  const hosts = plannedHosts(context);
+  // The user's objects may refer to those of built-in add-ons or override them. One that is awaited may in turn need a pod network from
+  // here.
+  const earlier = catalog.filter((one) => !one.essential && !isDependency(context, one));
+  const step = applyStep(context, set, {
     ...{
-      FIRST: beforeOperators(deleted).map(stub).join('\n'),
-      LEFT: deleted.map(stub).join('\n'),
-      WANTED: record.join('\n'),
-      DIGEST: digest,
+      id: idOf(observer, 'apply', set),
+      host: observer,
+      summary: summaryOf(addon),
+      wait: canRunPods(context) ? 'all' : 'none',
+      timeoutSeconds,
     },
+    wanted: shortDigestOf(set.digest),
+    // A missing kind or namespace may come from another add-on of this run.
+    retrySeconds: all.length > 1 ? timeoutSeconds : RETRY_SECONDS,
+    // The step waits for these, and continues without any that fail.
+    each: [
+      concernOf(set.addon),
+      ...earlier.map(({ name }) => concernOf(name)),
+      ...hosts.filter((host) => host !== observer).map(({ name }) => name),
+    ],
   });
-  return begin() + prune + untilDone('s_prune', 60);
+  return {
+    ...step,
+    concerns: concernOf(set.addon),
+    after: [
+      apiStep(observer),
+      ...hosts.map(readyStep),
+      ...awaitedImages(context, hosts.filter(isNode), [...bundledImages(context).keys()]),
+      ...builtInSteps(context, (one) => one.essential === true || earlier.includes(one) || dependsOn.includes(one.name)),
+      ...all.filter((other) => dependsOn.includes(other.set.addon)).map((other) => idOf(observer, 'apply', other.set)),
+      ...(chart ? helmSteps(context).flatMap(({ id, host }) => (host === observer.name ? id : [])) : []),
+    ],
+  };
 }
 
-const STUBS = `{{range .items}}{{$ours := false}}{{with .metadata.labels}}{{$ours = eq (or (index . "app.kubernetes.io/managed-by") "") "slipway"}}{{end}}{{if not $ours}}${IF_MADE}{{.metadata.uid}} {"apiVersion":"{{.apiVersion}}","kind":"{{.kind}}","metadata":{ {{- with .metadata.namespace}}"namespace":"{{.}}",{{end}}"name":"{{.metadata.name}}"}}{{"\\n"}}{{end}}{{end}}{{end}}`;
+function pruneSteps(context: Context, observer: Host): Desired[] {
+  const all = prunings(context).filter(({ inventory }) => inventory.source !== 'built-in');
+  return all.flatMap((planned) => {
+    const { inventory, pruning } = planned;
+    const applied = idOf(observer, 'apply', inventory);
+    // A chart adopts a moved object only while its former inventory lists it.
+    const receivers = context.userAddons!.filter(
+      ({ set }) => pruning.moved.length > 0 && pruning.moved.some(namedBy(set.entries.map(({ object }) => object))),
+    );
+    const after = [
+      ...[apiStep(observer), applied],
+      ...receivers.map(({ set }) => idOf(observer, 'apply', set)),
+      ...all.filter((other) => rankOf(other) < rankOf(planned)).map((other) => idOf(observer, 'prune', other.inventory)),
+    ];
+    return pruneStep(planned, { id: idOf(observer, 'prune', inventory), host: observer, undoes: [applied] }).map((step) => ({
+      ...step,
+      after,
+    }));
+  });
+}
+
+/** Custom resources are deleted while their operator still runs, and an operator usually comes in a chart. */
+const rankOf = ({ inventory, pruning }: PlannedPruning): number =>
+  !pruning.deleted.some(isCustomResource) ? 2 : inventory.source === 'chart' ? 1 : 0;

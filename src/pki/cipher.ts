@@ -1,6 +1,6 @@
-/** Encrypts what may not lie in the clear. It is handed in: this room knows no encryption of its own. */
+/** Encrypts data that must not be stored in plaintext. The caller supplies it, because src/pki implements no encryption. */
 export interface Cipher {
   seal(bytes: Buffer): Promise<Buffer>;
-  /** Throws where the bytes were changed, or are for another key. */
+  /** Throws if the data was modified or was encrypted for another key. */
   open(bytes: Buffer): Promise<Buffer>;
 }

@@ -12,10 +12,11 @@ export interface HostCopy {
 export type HostCopies = ReadonlyMap<string, readonly HostCopy[]>;
 
 /**
- * The copy that has every item of all the others. Hosts differ in that way during a rotation; any other difference means that one of them is wrong, and
- * choosing that one would break the cluster. `itemsOf` returns nothing for a damaged file. Throws RECOVERY_KEYS_MISSING, RECOVERY_KEYS_DIFFER (refused).
+ * The copy that contains every item of all the other copies. Hosts may have subsets during a rotation. Any other difference means that one
+ * copy is wrong, and choosing it would break the cluster. `itemsOf` returns no items for a damaged file. Throws RECOVERY_KEYS_MISSING,
+ * RECOVERY_KEYS_DIFFER (refused).
  */
-export function fullestCopy(copies: HostCopies, ref: string, itemsOf: (text: string) => string[]): { text: string; items: string[] } {
+export function mostCompleteCopy(copies: HostCopies, ref: string, itemsOf: (text: string) => string[]): { text: string; items: string[] } {
   const readable = (copies.get(ref) ?? []).map((copy) => ({ ...copy, items: itemsOf(copy.text) })).filter(({ items }) => items.length > 0);
   if (readable.length === 0) throw missingCopy(copies, ref);
   const fullest = readable.reduce((a, b) => (b.items.length > a.items.length ? b : a));

@@ -58,7 +58,7 @@ const document = z.object({
     .optional(),
 });
 
-/** Keys sorted, so that equal inventories are equal files. */
+/** Sorts the keys, so that equal inventories produce identical files. */
 export function formatInventory(cluster: string, inventory: Inventory): string {
   return `${JSON.stringify({ version: formats.state.version, cluster, ...inventory }, (_, value: unknown) => sorted(value), 2)}\n`;
 }

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import type { Extension, Name } from '@peculiar/x509';
 import { SlipwayError, bug } from '../base/errors.ts';
-import type { Signer } from './authorities.ts';
+import type { Signer } from './ca.ts';
 import { lifetimeOf } from './status.ts';
 import type { CertificateSpec } from './types.ts';
 import { keyIdentifier, loadX509, newKeyPair, serialNumber, signingAlgorithm, validity } from './x509.ts';
@@ -48,7 +48,7 @@ export async function issueCertificate(
     signingKey: authority.key,
     signingAlgorithm,
     extensions: [
-      authority.extensions.notAnAuthority,
+      authority.extensions.notACa,
       authority.extensions.signatureOnly,
       usages,
       authority.extensions.keyIdentifier,
@@ -59,7 +59,7 @@ export async function issueCertificate(
   return { certificatePem: `${certificate.toString('pem')}\n${authority.bridgePem ?? ''}`, keyPem, notAfter };
 }
 
-/** Whose it is, and what for; the same in a request that somebody else signs. */
+/** The subject, usages and SANs of a certificate. Signing requests use the same values. */
 export async function contentOf(spec: CertificateSpec): Promise<{ subject: Name; usages: Extension; names: Extension[] }> {
   const x509 = await loadX509();
   const names = [
@@ -70,7 +70,7 @@ export async function contentOf(spec: CertificateSpec): Promise<{ subject: Name;
     usage === 'server' ? x509.ExtendedKeyUsage.serverAuth : x509.ExtendedKeyUsage.clientAuth,
   );
   return {
-    // Each organization is a relative name of its own, as Go writes them.
+    // Each organization is a separate relative distinguished name, as Go writes them.
     subject: new x509.Name([
       ...unique(spec.organizations).map((value) => ({ O: [{ utf8String: value }] })),
       { CN: [{ utf8String: spec.commonName }] },

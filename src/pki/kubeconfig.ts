@@ -3,7 +3,7 @@ import { Document, isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } fro
 import { bug, SlipwayError } from '../base/errors.ts';
 import { sh } from '../base/quote.ts';
 
-/** Whose a kubeconfig is when nobody is named. */
+/** The user of a kubeconfig if none is specified. */
 export const DEFAULT_USER = 'admin';
 
 /** kubectl reads YAML 1.1, where a namespace `no` needs quotes. */
@@ -12,13 +12,15 @@ const FOR_KUBECTL = { compat: 'yaml-1.1' };
 export interface KubeconfigServer {
   name: string;
   url: string;
-  /** A name of the server's certificate, where the URL has none. */
+  /** A name in the server's certificate, for a URL whose host is not in it. */
   tlsName?: string | undefined;
 }
 
 export interface KubeconfigOptions {
   cluster: string;
-  /** One for each way to the API, the first is the current context; a lone one takes the cluster's name as its context. URLs with port. */
+  /**
+   * One per API endpoint, with the port in the URL. The first is the current context. A single server's context is named after the cluster.
+   */
   servers: readonly KubeconfigServer[];
   user: string;
   /** Groups that requests impersonate, together with the user. */
@@ -31,7 +33,10 @@ export interface KubeconfigOptions {
   authority: string;
 }
 
-/** The text of a kubeconfig with everything embedded: one context for each server, all with the same user; that of another user than the default is USER@NAME. */
+/**
+ * Renders a self-contained kubeconfig with one context per server, all for the same user. Contexts of a user other than the default are
+ * named USER@NAME.
+ */
 export function operatorKubeconfig(options: KubeconfigOptions): string {
   const { cluster, servers, user, impersonatedGroups = [], namespace, certificate, key, authority } = options;
   const impersonation = impersonatedGroups.length === 0 ? {} : { as: user, 'as-groups': impersonatedGroups };
@@ -66,13 +71,13 @@ export function operatorKubeconfig(options: KubeconfigOptions): string {
 
 const LISTS = ['clusters', 'users', 'contexts'] as const;
 
-/** What says neither where the server is, nor whom to trust, nor who asks: any other field would contradict ours. */
+/** User settings that survive a merge. Any other field could conflict with the server, CA or credentials that Slipway writes. */
 const OWN_FIELDS = ['namespace', 'proxy-url', 'disable-compression', 'extensions'];
 
 /**
- * The text of a kubeconfig that has another one added to it: entries of the same name are replaced but for what people set themselves, all others stay as
- * they are, comments too; the context of what is added becomes the current one. Throws KUBECONFIG_INVALID (usage) for a text that is none, and
- * KUBECONFIG_NAME_TAKEN (refused); `file` is for the message.
+ * Merges `addition` into a kubeconfig and makes its context the current one. Entries with the same name are replaced, except for
+ * OWN_FIELDS; other entries and comments are kept. Throws KUBECONFIG_INVALID (usage) if the text is not a kubeconfig, and
+ * KUBECONFIG_NAME_TAKEN (refused). `file` is used in messages.
  */
 export function mergeKubeconfig(text: string, addition: string, file: string): string {
   const document = parseDocument(text, FOR_KUBECTL);
@@ -92,7 +97,7 @@ export function mergeKubeconfig(text: string, addition: string, file: string): s
       for (const [field, value] of own) if (!entry.hasIn([SINGULAR[key], field])) entry.setIn([SINGULAR[key], field], value);
     }
     list.items = [...list.items.filter((entry) => !names.includes(entry.get('name'))), ...entries];
-    // An empty list is written in brackets.
+    // A list that was empty is in flow style (`[]`); switch it to block style.
     list.flow = false;
     document.set(key, list);
   });
@@ -100,7 +105,7 @@ export function mergeKubeconfig(text: string, addition: string, file: string): s
   return document.toString({ lineWidth: 0 });
 }
 
-/** Refuses a file that is to be handed to `user` and has credentials of others. Throws KUBECONFIG_SHARED (refused), KUBECONFIG_INVALID (usage). */
+/** Rejects a file for `user` that contains other users' credentials. Throws KUBECONFIG_SHARED (refused), KUBECONFIG_INVALID (usage). */
 export function refuseOtherUsers(text: string, user: string, file: string): void {
   const others = [...entriesOf(parseDocument(text), file).users].flatMap(([name, entry]) =>
     ownerOf(entry) === user ? [] : [String(name)],
@@ -114,7 +119,7 @@ export function refuseOtherUsers(text: string, user: string, file: string): void
   });
 }
 
-/** Whom the certificate of a user's entry names; the entry's own name cannot tell `gitlab-ci` of a cluster from `ci`. */
+/** The common name in a user entry's certificate. The entry's name is ambiguous: it cannot distinguish the user `gitlab-ci` from `ci`. */
 function ownerOf({ 'client-certificate-data': data }: Fields): unknown {
   try {
     return new X509Certificate(Buffer.from(String(data), 'base64')).toLegacyObject().subject.CN;
@@ -123,7 +128,7 @@ function ownerOf({ 'client-certificate-data': data }: Fields): unknown {
   }
 }
 
-/** Any other YAML would take the lists too, and our key with them. */
+/** Without this check, the entries and the private key could be merged into any YAML file. */
 function isKubeconfig(document: Document): boolean {
   if (document.has('kind')) return document.get('kind') === 'Config';
   return (document.contents as YAMLMap).items.length === 0 || [...LISTS, 'current-context'].some((key) => document.has(key));
@@ -131,7 +136,7 @@ function isKubeconfig(document: Document): boolean {
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** Of each list, what its entries say, by their names. */
+/** The entries of each list, by name. */
 type Entries = Record<(typeof LISTS)[number], ReadonlyMap<unknown, Fields>>;
 
 const SINGULAR = { clusters: 'cluster', users: 'user', contexts: 'context' } as const;
@@ -148,8 +153,8 @@ function entriesOf(document: Document, file: string): Entries {
 }
 
 /**
- * An entry is another cluster's when all that it leads to has other servers and other authorities. One of them alone says nothing: a cluster moves, has its
- * authority replaced, or is installed anew where it was. Throws as mergeKubeconfig.
+ * Refuses to replace an entry of another cluster, meaning one whose servers and CAs all differ. A difference in only one proves nothing: a
+ * cluster can move, rotate its CA, or be reinstalled at the same address. Throws like mergeKubeconfig.
  */
 export function refuseTakenNames(text: string, addition: string, file: string): void {
   const [before, added] = [entriesOf(parseDocument(text), file), entriesOf(parseDocument(addition), file)];
@@ -176,7 +181,7 @@ function clustersBehind(entries: Entries, key: keyof Entries, name: unknown): Fi
   return names.map((each) => entries.clusters.get(each)).filter((cluster) => cluster !== undefined);
 }
 
-/** What a cluster is known by: its server, and each of its authorities, of which it has two while one is replaced. */
+/** The values that identify a cluster: its server URL and each of its CAs. There are two CAs during a rotation. */
 function marksOf({ server, 'certificate-authority-data': data }: Fields): unknown[] {
   const bundle = typeof data === 'string' ? Buffer.from(data, 'base64').toString() : '';
   return [server, ...bundle.replaceAll(/\s/g, '').split('-----ENDCERTIFICATE-----')].filter(Boolean);

@@ -7,23 +7,23 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { codeOf, SlipwayError } from '../base/errors.ts';
 import { makePrivateDirectory } from './private-files.ts';
 
-/** Who holds or wants the lock; its parts stand in the file's name, so that a claim is never seen half written. */
+/** A process that holds or wants the lock. The fields are encoded in the file name, so that a claim is never seen half written. */
 interface Claim {
   pid: number;
   /** Clock ticks from boot to the start of the process; empty where there is no /proc. */
   started: string;
   boot: string;
-  /** The PID name space: a container's numbers mean nothing outside. */
+  /** The PID namespace, because a container's PIDs mean nothing outside of it. */
   space: string;
   machine: string;
 }
 
 /**
- * A lock that outlives no process, without a daemon or a native module: everybody puts a claim of a unique name into the directory
- * and holds the lock when no other living claim is there. A dead claim has a name that nobody else will ever use, so anybody may
- * remove it; of two that arrive together at least one sees the other, and both try again.
+ * Takes a lock that never outlives its process, without a daemon or a native module. Each process creates a uniquely named claim file in
+ * the directory, and holds the lock if there is no other live claim. Names are never reused, so any process may remove a dead claim. If two
+ * processes arrive together, at least one sees the other and retries.
  *
- * Returns the function that releases it. Throws STATE_LOCKED naming the holder.
+ * Returns the function that releases the lock. Throws STATE_LOCKED, naming the holder.
  */
 export async function lockDirectory(directory: string): Promise<() => Promise<void>> {
   await makePrivateDirectory(directory);
@@ -31,7 +31,7 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
   const path = join(directory, mine);
   for (let attempt = 1; ; attempt++) {
     await (await open(path, 'wx', 0o600)).close();
-    const holder = await livingClaim(directory, mine).catch(async (error: unknown) => {
+    const holder = await liveClaim(directory, mine).catch(async (error: unknown) => {
       await rm(path, { force: true });
       throw error;
     });
@@ -42,16 +42,16 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
   }
 }
 
-/** A program that leaves at once takes its claim along: from another machine or container nobody could tell that it is dead. */
+/** Also removes the claim on process exit, because another machine or container could not detect that it is dead. */
 function releasing(path: string): () => Promise<void> {
   const atExit = (): void => rmSync(path, { force: true });
   process.once('exit', atExit);
   return () => rm(path, { force: true }).finally(() => process.off('exit', atExit));
 }
 
-async function livingClaim(directory: string, mine: string): Promise<string | undefined> {
+async function liveClaim(directory: string, mine: string): Promise<string | undefined> {
   for (const name of await readdir(directory)) {
-    // What macOS leaves in directories is nobody's claim.
+    // Skip hidden files, such as those that macOS leaves in directories.
     if (name === mine || name.startsWith('.')) continue;
     if (await isDead(parse(name))) await rm(join(directory, name), { force: true });
     else return name;

@@ -6,27 +6,30 @@ import { syncDirectory } from '../base/files.ts';
 
 const temporary = /^\.[^/]+\.[0-9a-f]{16}\.tmp$/;
 
-/** Modes are set again against a umask that takes the owner's rights. A file system of Windows may refuse that; that keys are open there is warned of. */
-function unlessWithoutModes(error: unknown): void {
+/**
+ * Modes are set explicitly in case the umask removes the owner's permissions. A Windows file system may reject chmod; that is ignored here,
+ * and exposed keys get a separate warning.
+ */
+function ignoreUnsupportedChmod(error: unknown): void {
   if (!['EPERM', 'ENOTSUP'].includes(codeOf(error) ?? '')) throw error;
 }
 
-/** Makes a directory, and parents that are missing, 0700. One that is there stays as it is. */
+/** Creates a directory and its missing parents with mode 0700. An existing directory is left unchanged. */
 export async function makePrivateDirectory(path: string): Promise<void> {
   const created = await mkdir(path, { recursive: true, mode: 0o700 });
   if (created === undefined) return;
-  await chmod(path, 0o700).catch(unlessWithoutModes);
+  await chmod(path, 0o700).catch(ignoreUnsupportedChmod);
   await syncDirectory(dirname(path));
 }
 
-/** Writes a file so that a reader, or a machine that loses power, sees the old bytes or the new ones and nobody else sees either: 0600 from its creation. */
+/** Writes a file atomically and durably. It has mode 0600 from its creation, so other users can never read it. */
 export async function writePrivateFile(path: string, bytes: string | Buffer | AsyncIterable<Uint8Array>): Promise<void> {
   const name = join(dirname(path), `.${basename(path)}.${randomBytes(8).toString('hex')}.tmp`);
   const file = await open(name, 'wx', 0o600);
   try {
     try {
-      await file.chmod(0o600).catch(unlessWithoutModes);
-      // Each is written where the one before has ended.
+      await file.chmod(0o600).catch(ignoreUnsupportedChmod);
+      // Each chunk is written at the current file position.
       if (typeof bytes === 'object' && Symbol.asyncIterator in bytes) for await (const chunk of bytes) await file.writeFile(chunk);
       else await file.writeFile(bytes);
       await file.sync();
@@ -41,7 +44,7 @@ export async function writePrivateFile(path: string, bytes: string | Buffer | As
   await syncDirectory(dirname(path));
 }
 
-/** Removes what a killed writer left behind; only for who holds the lock of the directory. */
+/** Removes temporary files that a killed writer left behind. The caller must hold the directory's lock. */
 export async function removeTemporaryFiles(directory: string): Promise<void> {
   for (const name of await readdir(directory)) if (temporary.test(name)) await rm(join(directory, name), { force: true });
 }

@@ -3,12 +3,12 @@ import { parseDocument } from 'yaml';
 import * as z from 'zod';
 import { sha256Of } from '../base/digest.ts';
 import { hide } from '../base/secrets.ts';
-import { fullestCopy, missingCopy, type HostCopies } from './host-copies.ts';
+import { mostCompleteCopy, missingCopy, type HostCopies } from './host-copies.ts';
 import { formatInventory } from './inventory.ts';
 import { stagesTaken } from './rotation.ts';
 import { publicKeyOf } from './secrets.ts';
-import { authorityFile, INVENTORY, secretFile } from './state-files.ts';
-import { authorities, type Authority, type AuthorityRecord, type Inventory, type Rotating, type SecretRecord } from './types.ts';
+import { caFileOf, INVENTORY, secretFile } from './state-files.ts';
+import { authorities, type CaName, type CaRecord, type Inventory, type Rotating, type SecretRecord } from './types.ts';
 
 export interface Found {
   copies: HostCopies;
@@ -20,25 +20,25 @@ export interface Found {
   now: number;
 }
 
-/** The same, and the files of the state directory so far. */
+/** `Found`, plus the state directory files built so far. */
 type Building = Found & { files: Map<string, Buffer> };
 
 const BUNDLES = ['client-ca.crt', 'etcd-client-ca.crt', 'kubelet-ca.crt'] as const;
 
 /**
- * The files of a state directory that matches what the hosts have: the ServiceAccount and encryption keys, and the CAs, marked as `recovered`. Of those
- * only `kubelet-client` has its key. Throws as fullestCopy.
+ * Builds the files of a state directory that matches the hosts: the ServiceAccount and encryption keys, and the CAs, marked as `recovered`.
+ * `kubelet-client` is the only CA that has its key. Throws like mostCompleteCopy.
  */
 export function recoveredFiles(found: Found): Map<string, Buffer> {
   const building: Building = { ...found, files: new Map() };
   const { copies, cluster, id, stages, files } = building;
-  const records = Object.fromEntries(authorities.map((name) => [name, authorityRecord(building, name)]));
-  const encryption = fullestCopy(copies, 'document:encryption-config.yaml', encryptionKeysIn);
-  const publicKeys = fullestCopy(copies, 'document:service-account.pub', publicKeysIn);
+  const records = Object.fromEntries(authorities.map((name) => [name, caRecord(building, name)]));
+  const encryption = mostCompleteCopy(copies, 'document:encryption-config.yaml', encryptionKeysIn);
+  const publicKeys = mostCompleteCopy(copies, 'document:service-account.pub', publicKeysIn);
   const documents: [name: string, text: string][] = [
     ['encryption-config.yaml', encryption.text],
     ['service-account.pub', publicKeys.text],
-    ...BUNDLES.map((name): [string, string] => [name, fullestCopy(copies, `document:${name}`, certificatesIn).text]),
+    ...BUNDLES.map((name): [string, string] => [name, mostCompleteCopy(copies, `document:${name}`, certificatesIn).text]),
   ];
   const secrets = {
     ...Object.fromEntries(
@@ -48,37 +48,38 @@ export function recoveredFiles(found: Found): Map<string, Buffer> {
     'encryption-key': encryptionKeyRecord(building, encryption.items),
   };
   const inventory: Inventory = { authorities: records, certificates: {}, secrets };
-  // Hosts refuse a state directory with fewer rotations than they have seen. Nothing shows how often this key was rotated, so it makes up the difference.
+  // Hosts reject a state directory with fewer rotations than they have seen. The rotation count of this key is unknown, so its generation
+  // is chosen to make up the difference.
   const generation = publicKeys.items.length + Math.ceil(Math.max(0, stages - stagesTaken(inventory)) / 3);
   const serviceAccount = serviceAccountRecord(building, { publicKeys: publicKeys.items, generation });
   const complete = { ...inventory, secrets: { ...secrets, 'service-account.key': serviceAccount } };
   return files.set(INVENTORY, Buffer.from(formatInventory(cluster, complete)));
 }
 
-/** Daemons restart when the generation of what they read changes, so the next one must be one that they never had. Each stage adds one at most. */
+/** A generation that no daemon has seen, because daemons restart only when a file's generation changes. Each stage adds at most one. */
 const unusedGeneration = ({ stages }: Found): number => stages + 1;
 
-/** The CAs that have no file of their own on hosts: each is what a bundle has besides another CA. */
-const BUNDLED: Partial<Record<Authority, [bundle: (typeof BUNDLES)[number], besides: Authority]>> = {
+/** CAs that have no separate file on hosts. Each is recovered from a bundle by removing the certificates of another CA. */
+const BUNDLED: Partial<Record<CaName, [bundle: (typeof BUNDLES)[number], besides: CaName]>> = {
   'etcd-client': ['etcd-client-ca.crt', 'etcd'],
   'kubelet-client': ['client-ca.crt', 'kubernetes'],
   'kubelet-server': ['kubelet-ca.crt', 'kubernetes'],
 };
 
-function trustedCertificates(copies: HostCopies, name: Authority): string[] {
+function trustedCertificates(copies: HostCopies, name: CaName): string[] {
   const [bundle, besides] = BUNDLED[name] ?? [];
-  if (besides === undefined) return fullestCopy(copies, `authority:${name}`, certificatesIn).items;
+  if (besides === undefined) return mostCompleteCopy(copies, `authority:${name}`, certificatesIn).items;
   const others = trustedCertificates(copies, besides);
-  return fullestCopy(copies, `document:${bundle!}`, (text) => certificatesIn(text).filter((pem) => !others.includes(pem))).items;
+  return mostCompleteCopy(copies, `document:${bundle!}`, (text) => certificatesIn(text).filter((pem) => !others.includes(pem))).items;
 }
 
 /** If an interrupted rotation has left two certificates of a CA without keys, they count as one CA and are replaced together. */
-function authorityRecord(building: Building, name: Authority): NonNullable<Inventory['authorities'][Authority]> {
+function caRecord(building: Building, name: CaName): NonNullable<Inventory['authorities'][CaName]> {
   const { copies, files, now } = building;
   const trusted = trustedCertificates(copies, name);
-  const record = (generation: number, pems: readonly string[]): AuthorityRecord => ({
+  const record = (generation: number, pems: readonly string[]): CaRecord => ({
     generation,
-    certificateSha256: store(files, authorityFile(name, generation, 'crt'), pems.join('')),
+    certificateSha256: store(files, caFileOf(name, generation, 'crt'), pems.join('')),
     notAfter: Math.max(...pems.map((pem) => Date.parse(new X509Certificate(pem).validTo))),
     recovered: true,
   });
@@ -91,13 +92,13 @@ function authorityRecord(building: Building, name: Authority): NonNullable<Inven
   const others = trusted.filter((pem) => pem !== certificate);
   return {
     ...record(generation, [certificate]),
-    keySha256: store(files, authorityFile(name, generation, 'key'), key),
+    keySha256: store(files, caFileOf(name, generation, 'key'), key),
     ...(others.length > 0 && { other: { ...record(generation - 1, others), since: now } }),
     trust,
   };
 }
 
-/** Slipway numbers its CAs in their names, from the second on. */
+/** Slipway puts the generation in a CA's common name, starting with the second. */
 const generationIn = (pem: string): number =>
   Number(/^CN=slipway \S+ authority (\d{1,6})$/m.exec(new X509Certificate(pem).subject)?.[1] ?? 1);
 
@@ -143,7 +144,7 @@ const encryptionKey = z.object({ name: z.string().regex(/^key-[1-9]\d{0,5}$/), s
 const secretbox = z.object({ secretbox: z.object({ keys: z.array(encryptionKey).max(2) }) });
 const encryptionConfig = z.object({ resources: z.tuple([z.object({ providers: z.tuple([secretbox], z.unknown()) })]) });
 
-/** `GENERATION SECRET` for each key, the one that encrypts first. */
+/** Returns `GENERATION SECRET` for each key, starting with the key that is used for encryption. */
 function encryptionKeysIn(text: string): string[] {
   const config = encryptionConfig.safeParse(unlessDamaged((): unknown => parseDocument(text).toJS())).data;
   return config?.resources[0].providers[0].secretbox.keys.map(({ name, secret }) => `${name.slice('key-'.length)} ${secret}`) ?? [];

@@ -1,7 +1,7 @@
 import { X509Certificate, webcrypto } from 'node:crypto';
 import type { Extension, Pkcs10CertificateRequest, X509Certificate as X509 } from '@peculiar/x509';
 import { gatherErrors, SlipwayError } from '../base/errors.ts';
-import { certificatesIn } from './given.ts';
+import { certificatesIn } from './imported-ca.ts';
 import { contentOf } from './issue.ts';
 import type { CertificateSpec } from './types.ts';
 import { importSigningKey, loadX509, newKeyPair, signingAlgorithm } from './x509.ts';
@@ -13,7 +13,7 @@ const unfitCertificate = (file: string, name: string | undefined, complaint: str
     hint: 'have the request signed as it is: slipway certs requests writes it again',
   });
 
-/** A new key and the request to sign a certificate for it, both as PEM. */
+/** Creates a key and its certificate signing request (CSR), both as PEM. */
 export async function requestCertificate(spec: CertificateSpec): Promise<{ requestPem: string; keyPem: string }> {
   const x509 = await loadX509();
   const { publicDer, keyPem } = await newKeyPair();
@@ -30,14 +30,17 @@ export async function requestCertificate(spec: CertificateSpec): Promise<{ reque
   return { requestPem: `${request.toString('pem')}\n`, keyPem };
 }
 
-/** A request, and the certificate of the authority that is to sign it. */
+/** A signing request, and the certificate of the CA that must sign it. */
 export interface Asked {
   key: string;
   requestPem: string;
   signerPem: string;
 }
 
-/** The certificates in these files (by name, PEM) by the key of the request that each answers. Throws CERTIFICATE_UNFIT (usage) with all that is wrong. */
+/**
+ * Matches the certificates in `files` (PEM, by file name) to their requests, and returns them by the request's `key`. Throws
+ * CERTIFICATE_UNFIT (usage) with all problems.
+ */
 export async function answersIn(
   files: ReadonlyMap<string, string>,
   { asked, now }: { asked: readonly Asked[]; now: number },
@@ -51,7 +54,7 @@ export async function answersIn(
   const answers = new Map<string, X509Certificate>();
   const refused: SlipwayError[] = [];
   for (const [file, text] of files) {
-    // Those of authorities above it may be in the same file.
+    // The file may also contain the certificates of its issuers.
     const certificate = certificatesIn(text).find((one) => indexOf(one) !== -1);
     const request = certificate && asked[indexOf(certificate)]!;
     const complaint = request ? await complaintOf(certificate, { ...request, now }) : 'contains no requested certificate';
@@ -62,7 +65,7 @@ export async function answersIn(
   return answers;
 }
 
-/** Why a certificate is not what a request asked for, in words that follow its name; undefined: it is. */
+/** Why a certificate does not match its request, as a clause that follows its name. Undefined if it matches. */
 async function complaintOf(
   certificate: X509Certificate,
   { requestPem, signerPem, now }: Asked & { now: number },
@@ -79,7 +82,7 @@ async function complaintOf(
     ['O', 'organizations'],
   ] as const) {
     const [asked, got] = [request, parsed].map(({ subjectName }) => subjectName.getField(field).toSorted().join(', ')) as [string, string];
-    // Who somebody is, and may do, stands there: more is as wrong as less.
+    // These fields determine identity and permissions, so extra values are as wrong as missing ones.
     if (asked !== got) return `has different ${words} than requested (${got || 'none'} instead of ${asked || 'none'})`;
   }
   const missing = namesIn(request).filter((name) => !namesIn(parsed).includes(name));

@@ -1,27 +1,28 @@
 import { OPERATOR } from '../engine/step.ts';
-import { authorities as all, type Authority, type AuthorityRecord, type Inventory, type Rotating } from './types.ts';
+import { authorities as all, type CaName, type CaRecord, type Inventory, type Rotating } from './types.ts';
 
-/** Secrets that are replaced in stages as authorities are. */
+/** Secrets that are rotated in stages, like CAs. */
 export const rotatedSecrets = ['service-account.key', 'encryption-key'] as const;
-export type Rotatable = Authority | (typeof rotatedSecrets)[number];
+export type Rotatable = CaName | (typeof rotatedSecrets)[number];
 
 export const isSecret = (name: Rotatable): name is (typeof rotatedSecrets)[number] => (rotatedSecrets as readonly string[]).includes(name);
 
-/** Whether hosts may have something of it: then it is replaced in stages. */
+/** Whether any certificate was issued to a host. From then on, CAs and secrets must be rotated in stages. */
 export const isInUse = ({ certificates }: Inventory): boolean => Object.keys(certificates).some((key) => !key.startsWith(`${OPERATOR}/`));
 
-/** As people write it. */
+/** The name as users type it. */
 export const rotatableName = (name: Rotatable): string => name.replace('.', '-');
 
-/** How every value in etcd names the key that it was encrypted with. */
+/** The key name that every encrypted value in etcd carries. */
 export const encryptionKeyName = (generation: number): string => `key-${generation}`;
 
-/** What stands before that name. */
+/** The prefix before that key name. */
 export const ENCRYPTED_BY = 'k8s:enc:secretbox:v1:';
 
 /**
- * How something is replaced that others trust, or read with, while all of it is in use. `add`: a new one is accepted beside it. `use`: the new one signs, or
- * encrypts. `drop`: the old one is not accepted any more. `forget`: no host has anything of it. Between two of them the hosts are brought to what is so then.
+ * The stages of rotating a CA or key that is in use. `add`: the new one is accepted alongside the old one. `use`: the new one signs or
+ * encrypts. `drop`: the old one is no longer accepted. `forget`: no host has anything left of the old one. Hosts are updated after each
+ * stage, before the next begins.
  */
 export type Stage = 'add' | 'use' | 'drop' | 'forget';
 
@@ -38,45 +39,44 @@ export const stageOf = (inventory: Inventory, name: Rotatable): Stage => nextSta
 
 export const settledAt = (inventory: Inventory, name: Rotatable): number | undefined => recordOf(inventory, name).other?.settled;
 
-/** How many stages of rotations have changed something for hosts, of all authorities and keys together: it only grows, and is 0 before the first. */
+/** The total number of rotation stages that have affected hosts, over all CAs and keys. It starts at 0 and only grows. */
 export function stagesTaken(inventory: Inventory): number {
   const ahead: Record<Stage, number> = { add: 0, use: 1, drop: -1, forget: 0 };
   const records = [...all, ...rotatedSecrets].map((name) => recordOf(inventory, name));
   return records.reduce((sum, record) => sum + 3 * (record.generation - 1) + ahead[nextStage(record)], 0);
 }
 
-/** An authority whose key is kept elsewhere: its certificates are signed there. */
-export const signsElsewhere = (authority: AuthorityRecord | undefined): boolean =>
-  authority !== undefined && authority.keySha256 === undefined;
+/** Whether the CA's key is kept outside Slipway, so that its certificates are signed externally. */
+export const signsElsewhere = (authority: CaRecord | undefined): boolean => authority !== undefined && authority.keySha256 === undefined;
 
-/** Who is to sign next: while an authority is replaced by one that everybody accepts already, that one. */
-export function nextSigner({ authorities }: Inventory, name: Authority): AuthorityRecord | undefined {
+/** The CA that will sign next: during a rotation, the new CA once it is accepted; otherwise the active one. */
+export function nextSigner({ authorities }: Inventory, name: CaName): CaRecord | undefined {
   const authority = authorities[name];
   return authority?.other && nextStage(authority) === 'use' ? authority.other : authority;
 }
 
-/** The CA that signs now. One whose key is lost cannot, so its successor does as soon as there is one. */
-export function issuerOf(inventory: Inventory, name: Authority): AuthorityRecord | undefined {
+/** The CA that signs now. If its key is lost, its successor signs as soon as it exists. */
+export function issuerOf(inventory: Inventory, name: CaName): CaRecord | undefined {
   const authority = inventory.authorities[name];
   return authority?.recovered && signsElsewhere(authority) ? nextSigner(inventory, name) : authority;
 }
 
 /** The CAs that `state recover` has not finished replacing. */
-export const beingRecovered = ({ authorities }: Inventory): Authority[] =>
+export const beingRecovered = ({ authorities }: Inventory): CaName[] =>
   all.filter((name) => authorities[name]?.recovered ?? authorities[name]?.other?.recovered);
 
 /**
- * A kubelet replaces the token of a pod when it is a day old, whatever its life is.
+ * The kubelet refreshes a pod's token once it is a day old, regardless of its lifetime.
  *
  * @see https://kubernetes.io/docs/concepts/storage/projected-volumes/#serviceaccounttoken
  */
 const TOKENS_REPLACED = 25 * 60 * 60 * 1000;
 
-/** From when the previous ServiceAccount key can be dropped. Times are milliseconds since 1970. */
+/** The earliest time at which the previous ServiceAccount key can be dropped. Times are milliseconds since 1970. */
 export const tokensReplacedAt = (inventory: Inventory, now: number): number =>
   (settledAt(inventory, 'service-account.key') ?? now) + TOKENS_REPLACED;
 
-/** Takes it one stage further. `made`: the new one, for `add`. */
+/** Returns the record at the next rotation stage. `made` is the new generation, for the `add` stage. */
 export function advanced<T extends { generation: number }>({ other, ...current }: Rotating<T>, now: number, made?: T): Rotating<T> {
   const record = current as unknown as T;
   switch (nextStage({ generation: record.generation, ...(other && { other }) })) {
@@ -93,21 +93,21 @@ export function advanced<T extends { generation: number }>({ other, ...current }
   }
 }
 
-/** What is accepted, the older first. */
+/** The accepted generations, oldest first. */
 export function accepted<T extends { generation: number }>(record: Rotating<T>): T[] {
   const { other } = record;
   return (other === undefined || other.dropped ? [record] : [record, other]).sort((a, b) => a.generation - b.generation);
 }
 
-/** Documents that are made of what is accepted. */
+/** Documents that are derived from the accepted generations of CAs and secrets. */
 const derived: Readonly<Record<string, readonly Rotatable[]>> = {
-  // The cluster's own, and the one whose key is on the control planes.
+  // The cluster CA, and the CA whose key is on the control planes.
   'client-ca.crt': ['kubernetes', 'kubelet-client'],
-  // Members are clients of each other, too.
+  // etcd members are also clients of each other.
   'etcd-client-ca.crt': ['etcd-client', 'etcd'],
   /**
-   * Hosts that were installed when there was only the second for it are taken over in any order; it costs nothing, because what it signs now is on control
-   * planes alone.
+   * `kubernetes` is included so that hosts installed before the `kubelet-server` CA existed can be migrated in any order. This is safe,
+   * because the certificates that it now signs are only on control planes.
    */
   'kubelet-ca.crt': ['kubelet-server', 'kubernetes'],
   'service-account.pub': ['service-account.key'],
@@ -116,6 +116,6 @@ const derived: Readonly<Record<string, readonly Rotatable[]>> = {
 
 export const sourcesOf = (document: string): readonly Rotatable[] => derived[document] ?? [];
 
-/** Documents that are made anew when one of these goes a stage further. */
-export const madeFrom = (names: ReadonlySet<Rotatable>): string[] =>
+/** The documents to regenerate when any of these moves to its next rotation stage. */
+export const documentsDerivedFrom = (names: ReadonlySet<Rotatable>): string[] =>
   Object.keys(derived).filter((document) => sourcesOf(document).some((name) => names.has(name)));

@@ -1,6 +1,6 @@
 import { createPublicKey, generateKeyPairSync, randomBytes } from 'node:crypto';
 
-/** Secrets of the cluster that Slipway makes itself. */
+/** The cluster secrets that Slipway generates. */
 export type SecretName = 'encryption-key' | 'service-account.key';
 
 export const makers: Readonly<Record<SecretName, () => string>> = {
@@ -11,5 +11,5 @@ export const makers: Readonly<Record<SecretName, () => string>> = {
     generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
 };
 
-/** PEM, of a private or a public key. */
+/** The public key as PEM, given a private or a public key. */
 export const publicKeyOf = (key: Buffer): string => createPublicKey(key).export({ type: 'spki', format: 'pem' }).toString();

@@ -11,30 +11,32 @@ import type { Inventory, Rotating } from './types.ts';
 
 export const INVENTORY = 'inventory.json';
 
-/** What a passphrase opens, and what opens all others; where it is not there, the directory lies in the clear. */
+/** The passphrase-protected key that decrypts all other files. Without this file, the directory is not encrypted. */
 export const KEY_FILE = 'key.age';
 const SEALED = '.age';
 
-/** Certificates and the inventory are for anybody to read. */
+/** Certificates and the inventory are public. */
 const isPrivate = (path: string): boolean => /(?:^|\/)secrets\/[^/]+$|\.key$/.test(path);
 
-/** The file that a passphrase opens; undefined: the directory lies in the clear. Throws STATE_UNREADABLE. */
+/** Reads KEY_FILE. Returns undefined if the directory is not encrypted. Throws STATE_UNREADABLE. */
 export async function readKeyFile(directory: string): Promise<Buffer | undefined> {
   return readIfThere(join(directory, KEY_FILE));
 }
 
-/** Private ones only encrypted, where there is a cipher. */
+/** Writes a file. Private files are encrypted if there is a cipher. */
 export async function writeStateFile(path: string, bytes: string | Buffer, cipher: Cipher | undefined): Promise<void> {
   if (cipher && isPrivate(path)) await writePrivateFile(`${path}${SEALED}`, await cipher.seal(Buffer.from(bytes)));
   else await writePrivateFile(path, bytes);
 }
 
-/** However it lies there. */
+/** Removes both the plaintext and the encrypted form of a file. */
 export async function removeStateFile(path: string): Promise<void> {
   for (const name of [path, `${path}${SEALED}`]) await rm(name, { force: true });
 }
 
-/** Encrypts what lies in the clear still. Wherever it is ended, each file is there in one form or the other, and the next time goes on. */
+/**
+ * Encrypts the private files that are still in plaintext. After an interruption each file exists in some form, and the next call resumes.
+ */
 export async function sealFiles(directory: string, { inventory, cipher }: { inventory: Inventory; cipher: Cipher }): Promise<void> {
   for (const { name, digest } of filesOf(inventory).filter((file) => isPrivate(file.name))) {
     const path = join(directory, name);
@@ -44,7 +46,7 @@ export async function sealFiles(directory: string, { inventory, cipher }: { inve
   }
 }
 
-/** The inverse. The file with the key goes last: until then the directory counts as encrypted. */
+/** Reverses `sealFiles`. The key file is removed last, because the directory counts as encrypted until then. */
 export async function unsealFiles(directory: string, { inventory, cipher }: { inventory: Inventory; cipher: Cipher }): Promise<void> {
   const sealed = filesOf(inventory).filter((file) => isPrivate(file.name));
   for (const { name, digest } of sealed) {
@@ -55,13 +57,13 @@ export async function unsealFiles(directory: string, { inventory, cipher }: { in
   await rm(join(directory, KEY_FILE));
 }
 
-/** The text of inventory.json; undefined: a new directory. Throws STATE_DAMAGED when keys are there without it, STATE_UNREADABLE. */
+/** The text of inventory.json, or undefined for a new directory. Throws STATE_DAMAGED if keys exist without it, and STATE_UNREADABLE. */
 export async function readInventory(directory: string): Promise<string | undefined> {
   const file = join(directory, INVENTORY);
   const text = (await readIfThere(file))?.toString();
   const keys = await Promise.all(['authorities', 'secrets'].map((part) => isThere(join(directory, part))));
   if (text !== undefined || !keys.includes(true)) return text;
-  // Another process may have made both in between, the inventory first.
+  // Another process may have just created the inventory and then the keys.
   const second = await readIfThere(file);
   if (second === undefined) throw damaged('inventory.json is missing', file);
   return second.toString();
@@ -70,14 +72,17 @@ export async function readInventory(directory: string): Promise<string | undefin
 const readIfThere = (file: string): Promise<Buffer | undefined> => ifThere(file, readFile(file));
 const isThere = async (path: string): Promise<boolean> => (await ifThere(path, stat(path))) !== undefined;
 
-/** What we may not look at is not missing: keys would be made anew. Throws STATE_UNREADABLE. */
+/** An unreadable file must not count as missing, or keys would be regenerated. Throws STATE_UNREADABLE. */
 function ifThere<T>(path: string, looking: Promise<T>): Promise<T | undefined> {
   return unlessMissing(looking).catch((error: unknown) => {
     throw unreadable(path, error);
   });
 }
 
-/** Reads everything that the inventory names (STATE_DAMAGED, STATE_UNREADABLE); returns warnings about files that others can get at. */
+/**
+ * Verifies every file in the inventory, and returns warnings about those that other users can access. Throws STATE_DAMAGED,
+ * STATE_UNREADABLE.
+ */
 export async function examine(directory: string, inventory: Inventory, cipher?: Cipher): Promise<string[]> {
   const files = filesOf(inventory).map(({ name, digest }) => ({ path: join(directory, name), digest }));
   await Promise.all(files.map(({ path, digest }) => readChecked(path, digest, cipher)));
@@ -93,13 +98,13 @@ export async function examine(directory: string, inventory: Inventory, cipher?: 
   return [`Others on this machine can access keys of the cluster: ${open.join(', ')}. Restrict access: chmod -R go= ${directory}`];
 }
 
-/** Authorities and secrets, by their names in the directory. */
+/** The files of the CAs, secrets and signing requests, with names relative to the directory. */
 export const filesOf = (inventory: Inventory): { name: string; digest: string }[] => [
   ...Object.entries(inventory.authorities).flatMap(([name, record]) =>
     withOther(record).flatMap(({ generation, certificateSha256, keySha256, bridgeSha256 }) => [
-      { name: authorityFile(name, generation, 'crt'), digest: certificateSha256 },
-      ...(keySha256 === undefined ? [] : [{ name: authorityFile(name, generation, 'key'), digest: keySha256 }]),
-      ...(bridgeSha256 === undefined ? [] : [{ name: authorityFile(name, generation, 'bridge.crt'), digest: bridgeSha256 }]),
+      { name: caFileOf(name, generation, 'crt'), digest: certificateSha256 },
+      ...(keySha256 === undefined ? [] : [{ name: caFileOf(name, generation, 'key'), digest: keySha256 }]),
+      ...(bridgeSha256 === undefined ? [] : [{ name: caFileOf(name, generation, 'bridge.crt'), digest: bridgeSha256 }]),
     ]),
   ),
   ...Object.entries(inventory.secrets).flatMap(([name, record]) =>
@@ -112,20 +117,20 @@ export const filesOf = (inventory: Inventory): { name: string; digest: string }[
   ]),
 ];
 
-export const authorityFile = (name: string, generation: number, part: 'crt' | 'key' | 'bridge.crt'): string =>
+export const caFileOf = (name: string, generation: number, part: 'crt' | 'key' | 'bridge.crt'): string =>
   `authorities/${name}.${generation}.${part}`;
 
 export const secretFile = (name: string, generation: number): string => `secrets/${name}.${generation}`;
 
-/** People can have names that no file could have. */
+/** The key is hashed, because user names can contain characters that file names cannot. */
 export const requestFile = (key: string, generation: number, part: 'csr' | 'key' | 'crt'): string =>
   `requests/${sha256Of(key).slice(0, 16)}.${generation}.${part}`;
 
 const withOther = <T>(record: Rotating<T>): T[] => (record.other === undefined ? [record] : [record, record.other]);
 
 /**
- * Everything in a state directory that the cluster cannot do without, by name. Another process may write there meanwhile: what the inventory names never
- * changes. Throws as openState.
+ * Reads all the files that the cluster needs, by name. Another process may write meanwhile, because a file that the inventory lists is
+ * never modified. Throws like openState.
  */
 export async function readStateFiles(
   directory: string,
@@ -147,10 +152,11 @@ export interface Encryption {
 }
 
 /**
- * Brings a state directory back from such files. One that is there stays as it is, when it has the same authorities and secrets. Throws
- * STATE_OF_ANOTHER_CLUSTER (refused) when it has others, STATE_UNWRITABLE (refused). `encryption` is called only when the directory is created.
+ * Restores a state directory from these files. An existing directory with the same CAs and secrets is left unchanged. Throws
+ * STATE_OF_ANOTHER_CLUSTER (refused) if they differ, and STATE_UNWRITABLE (refused). `encryption` is called only when the directory is
+ * created.
  */
-export async function bringBackState(
+export async function restoreStateDirectory(
   directory: string,
   {
     files,
@@ -162,7 +168,7 @@ export async function bringBackState(
   if (text !== undefined) {
     const inventory = parseInventory(text, { cluster, file: join(directory, INVENTORY) });
     const there = new Map(filesOf(inventory).map(({ name, digest }) => [name, digest]));
-    // What the cluster stands on has directories of its own. All else goes on changing.
+    // Compare only CAs and secrets, because everything else changes in normal operation.
     const other = [...files.keys()].find((name) => /^(authorities|secrets)\//.test(name) && there.get(name) !== sha256Of(files.get(name)!));
     if (other === undefined) return 'there';
     throw new SlipwayError(`${directory} has different keys than the backup (${other})`, {
@@ -175,7 +181,7 @@ export async function bringBackState(
   const fresh = `${directory}.restored`;
   const { keyFile, cipher } = (await encryption?.()) ?? {};
   try {
-    // Under another name until all of it is there.
+    // Build the directory under a temporary name, and rename it when it is complete.
     await rm(fresh, { recursive: true, force: true });
     for (const [name, bytes] of [['.gitignore', '*\n'] as const, ...(keyFile ? [[KEY_FILE, keyFile] as const] : []), ...files]) {
       await makePrivateDirectory(dirname(join(fresh, name)));
@@ -188,17 +194,17 @@ export async function bringBackState(
   return 'written';
 }
 
-/** Keys, of which no text that we write may have a line. */
+/** Key files, whose lines must be redacted from all output. */
 const keys = /\.key$|\/(?:service-account\.key|encryption-key)\.\d+$/;
 
-/** The bytes of a file whose sha256 is known. Throws STATE_DAMAGED, STATE_UNREADABLE, STATE_CHANGED (locked). */
+/** Reads a file and verifies its sha256. Throws STATE_DAMAGED, STATE_UNREADABLE, STATE_CHANGED (locked). */
 export async function readChecked(path: string, digest: string, cipher?: Cipher): Promise<Buffer> {
-  // Both are there where an interruption has left both: the digest is of this one.
+  // An interruption can leave both the plaintext and the encrypted file. The digest is that of the plaintext.
   const bytes = await readFile(path).catch(async (error: unknown) => {
     if (codeOf(error) !== 'ENOENT') throw unreadable(path, error);
     const sealed = cipher && (await readSealed(path, cipher));
     if (sealed) return sealed;
-    if (!cipher && (await isThere(`${path}${SEALED}`))) throw changedMeanwhile(path);
+    if (!cipher && (await isThere(`${path}${SEALED}`))) throw stateChangedError(path);
     throw damaged(`${path} is missing`, path, error);
   });
   if (sha256Of(bytes) !== digest) throw damaged(`${path} was modified or corrupted`, path);
@@ -217,8 +223,8 @@ async function readSealed(path: string, cipher: Cipher): Promise<Buffer | undefi
   );
 }
 
-/** A plan was made from what was read. */
-export const changedMeanwhile = (file: string): SlipwayError =>
+/** The error for a state directory that changed after a plan was made from it. */
+export const stateChangedError = (file: string): SlipwayError =>
   new SlipwayError('Another process has changed the state directory in the meantime', {
     code: 'STATE_CHANGED',
     category: 'locked',
@@ -226,7 +232,7 @@ export const changedMeanwhile = (file: string): SlipwayError =>
     hint: 'Run the same command again.',
   });
 
-/** `refused`: seen before anything was done. */
+/** The category is `refused` if the problem was detected before any change. */
 export function unwritable(directory: string, cause: unknown, category: 'refused' | 'failed'): SlipwayError {
   return new SlipwayError(`The state directory cannot be written: ${messageOf(cause)}`, {
     code: 'STATE_UNWRITABLE',

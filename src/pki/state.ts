@@ -1,6 +1,6 @@
 import { dirname, join, resolve } from 'node:path';
 import type { Cipher } from './cipher.ts';
-import type { GivenAuthority } from './given.ts';
+import type { ImportedCa } from './imported-ca.ts';
 import { issueCertificate, type IssuedPair } from './issue.ts';
 import type { Rotatable } from './rotation.ts';
 import { makers, type SecretName } from './secrets.ts';
@@ -12,7 +12,7 @@ import { advanceRotation, settleRotation } from './state/rotate.ts';
 import { acceptedSecrets, ensureSecret, readSecret, type Generate } from './state/secrets.ts';
 import { ensureRequest, importSigned, openRequests } from './state/signing-requests.ts';
 import { openStore, type StateOptions } from './state/store.ts';
-import type { Authority, CertificateSpec, Inventory, Issued } from './types.ts';
+import type { CaName, CertificateSpec, Inventory, Issued } from './types.ts';
 
 export type { StateOptions };
 
@@ -28,15 +28,15 @@ export interface State {
   /** Takes the lock now. Afterwards `inventory` is what is on disk; `changed` tells whether it differs from what was read before. */
   lock(): Promise<{ changed: boolean }>;
   /**
-   * Takes the lock before a plan is confirmed, so that the plan stays valid. A directory that does not exist is only tested for write access.
-   * Also throws STATE_UNWRITABLE (refused).
+   * Takes the lock before a plan is confirmed, so that the plan stays valid. A directory that does not exist is only tested for write
+   * access. Also throws STATE_UNWRITABLE (refused).
    */
   claim(): Promise<void>;
   /** Creates the CA if it does not exist. */
-  createAuthority(name: Authority): Promise<void>;
+  createCa(name: CaName): Promise<void>;
   /** Creates the secret if it does not exist. */
   createSecret(name: SecretName): Promise<void>;
-  /** The bytes kept under `name`; made once by `make` when there are none yet. */
+  /** The secret stored under `name`. If it does not exist, `make` generates it once. */
   secretDocument(name: string, make: Generate): Promise<Buffer>;
   /** Issues a certificate, records it in the inventory, and returns it. Many calls at once cost few writes. */
   issue(host: string, spec: CertificateSpec): Promise<IssuedPair>;
@@ -45,24 +45,24 @@ export interface State {
   /** Issues a certificate for this run only, without recording it. */
   lend(spec: CertificateSpec): Promise<IssuedPair>;
   /**
-   * Uses an external CA: at once if nothing was issued yet, otherwise from its next rotation on. Throws CA_UNFIT (usage) if another CA of this cluster
-   * has the same key.
+   * Uses an external CA: at once if nothing was issued yet, otherwise from its next rotation on. Throws CA_UNFIT (usage) if another CA of
+   * this cluster has the same key.
    */
-  useAuthority(name: Authority, given: GivenAuthority): Promise<void>;
-  /** The request to sign this certificate elsewhere, as PEM: the same until it is answered. */
+  installCa(name: CaName, given: ImportedCa): Promise<void>;
+  /** The CSR for signing this certificate externally, as PEM. The same CSR is returned until it is signed. */
   request(host: string, spec: CertificateSpec): Promise<string>;
-  /** Requests without an answer, by `host/name`. */
+  /** The CSRs that are not signed yet, by `host/name`. */
   openRequests(): Promise<Map<string, string>>;
   /**
-   * Takes certificates that were signed elsewhere, all or none; `issue` gives them out. Returns their names. `files`: by name, PEM. Throws CERTIFICATE_UNFIT
-   * (usage).
+   * Imports externally signed certificates, all or none, and returns their names. `issue` then returns them. `files`: PEM by file name.
+   * Throws CERTIFICATE_UNFIT (usage).
    */
   takeSigned(files: ReadonlyMap<string, string>): Promise<string[]>;
   /** What this process has issued. It is kept only in memory. */
   issued(host: string, name: string): IssuedPair | undefined;
   /**
-   * Moves each of these to the next stage of its rotation and regenerates the derived documents, all or none. Files that are no longer needed
-   * are deleted.
+   * Moves each of these to the next stage of its rotation and regenerates the derived documents, all or none. Files that are no longer
+   * needed are deleted.
    */
   advance(names: ReadonlySet<Rotatable>, documents: ReadonlyMap<string, () => Promise<string | Buffer>>): Promise<void>;
   /** Records that all hosts have reached the current stage of its rotation. */
@@ -71,10 +71,10 @@ export interface State {
   /** All accepted generations of a secret, the active one first. */
   secretsInUse(name: Rotatable): Promise<{ generation: number; bytes: Buffer }[]>;
   /** All accepted certificates of the CA. */
-  authorityCertificate(name: Authority): Promise<string>;
+  caCertificate(name: CaName): Promise<string>;
   /** The certificate of the CA's active generation. */
-  signingCertificate(name: Authority): Promise<string>;
-  authorityKey(name: Authority): Promise<string>;
+  signingCertificate(name: CaName): Promise<string>;
+  caKey(name: CaName): Promise<string>;
   /** All files that the cluster needs, by name and decrypted. */
   files(): Promise<Map<string, Buffer>>;
   /** Imports another operator's copy. After an interruption, the inventory still matches the files. */
@@ -89,17 +89,18 @@ export interface State {
   close(): Promise<void>;
 }
 
-/** Beside the cluster file, one per cluster name. */
+/** The state directory is next to the cluster file, one per cluster name. */
 export function stateDirectory(clusterFile: string, cluster: string): string {
   return join(dirname(resolve(clusterFile)), `${cluster}.state`);
 }
 
 /**
- * Reads the state directory without writing to it; a missing one is empty. Every key in the inventory is checked against its digest, so that no plan
- * is based on a damaged directory.
+ * Reads the state directory without writing to it; a missing one is empty. Every key in the inventory is checked against its digest, so
+ * that no plan is based on a damaged directory.
  *
- * The inventory is the source of truth. Keys are written before it, under names that include their generation, so a key from a killed process is either
- * complete or unlisted and written again. Throws STATE_DAMAGED, STATE_UNREADABLE, STATE_TOO_NEW, STATE_OF_ANOTHER_CLUSTER.
+ * The inventory is the source of truth. Keys are written before it, under names that include their generation, so a key from a killed
+ * process is either complete or unlisted and written again. Throws STATE_DAMAGED, STATE_UNREADABLE, STATE_TOO_NEW,
+ * STATE_OF_ANOTHER_CLUSTER.
  */
 export async function openState(directory: string, options: StateOptions): Promise<State> {
   const store = await openStore(directory, options);
@@ -114,11 +115,11 @@ export async function openState(directory: string, options: StateOptions): Promi
     claim: store.claim,
     close: store.close,
 
-    createAuthority: (name) => serially(() => cas.ensure(name)),
-    useAuthority: (name, given) => serially(() => cas.offer(name, given)),
-    authorityCertificate: cas.acceptedCertificates,
+    createCa: (name) => serially(() => cas.ensure(name)),
+    installCa: (name, given) => serially(() => cas.offer(name, given)),
+    caCertificate: cas.acceptedCertificates,
     signingCertificate: (name) => cas.read(name, 'crt'),
-    authorityKey: (name) => cas.read(name, 'key'),
+    caKey: (name) => cas.read(name, 'key'),
 
     createSecret: async (name) => void (await serially(() => ensureSecret(store, name, makers[name]))),
     secretDocument: (name, make) => serially(() => ensureSecret(store, name, make)),

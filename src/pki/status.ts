@@ -4,7 +4,7 @@ import { SlipwayError } from '../base/errors.ts';
 import { DAY } from '../base/time.ts';
 import { count } from '../base/words.ts';
 import { signsElsewhere } from './rotation.ts';
-import type { Authority, AuthorityRecord, CertificateSpec, Inventory, Issued, Requested } from './types.ts';
+import type { CaName, CaRecord, CertificateSpec, Inventory, Issued, Requested } from './types.ts';
 
 /** Stands for "no lifetime of its own" in the digests that inventories store. */
 const UNSPECIFIED_DAYS = 365;
@@ -13,26 +13,28 @@ const UNSPECIFIED_DAYS = 365;
 export const lifetimeOf = ({ validDays, maxDays }: CertificateSpec): number | undefined => validDays ?? maxDays;
 
 /** Days taken off `maxDays`, up to a twelfth and at most 30, so that hosts do not all expire at once. `key`: `host/name`. */
-export const endsEarlier = (key: string, { maxDays = 0 }: CertificateSpec): number =>
+export const expiryJitterDays = (key: string, { maxDays = 0 }: CertificateSpec): number =>
   (Math.min(30, maxDays / 12) * createHash('sha256').update(key).digest().readUInt32BE()) / 2 ** 32;
 
 export interface CertificateQuestion {
   spec: CertificateSpec;
-  /** What the inventory has under `host/name`. */
+  /** The inventory's record for `host/name`. */
   issued: Issued | undefined;
-  /** What the inventory has of the specification's authority; undefined: not made yet. */
+  /** The inventory's record of the issuing CA. Undefined if the CA does not exist yet. */
   authority: Inventory['authorities'][CertificateSpec['authority']];
-  /** sha256 of the files on the host; undefined: not there. */
+  /** The sha256 of the files on the host. Undefined if the file is missing. */
   hostCertificateSha256: string | undefined;
   hostKeySha256: string | undefined;
   /** Milliseconds since 1970. */
   now: number;
   renewBeforeDays: number;
-  /** Other names and the like are no reason; another authority is. */
+  /** If set, changed names or other fields are no reason to reissue, but a changed CA still is. */
   keepsSpecification?: boolean | undefined;
 }
 
-/** Whether a host's certificate must be issued anew, and why, in words for the plan. Decided from specification and inventory; nobody has the bytes. */
+/**
+ * Whether a host's certificate must be reissued, with the reason for the plan. Uses only the spec and digests, not the certificate itself.
+ */
 export function certificateStatus(question: CertificateQuestion): 'current' | { issue: string } {
   const { spec, issued, authority, hostCertificateSha256, hostKeySha256 } = question;
   if (issued === undefined) {
@@ -47,14 +49,14 @@ export function certificateStatus(question: CertificateQuestion): 'current' | { 
   if (hostKeySha256 !== issued.keySha256) return { issue: `differs from what was issued: ${spec.keyPath}` };
   const isKept = question.keepsSpecification && issued.issuedFor?.['authority'] === specFields(spec, authority.generation)['authority'];
   if (!isKept && issued.spec !== specDigest(spec, authority.generation)) return { issue: changeOf(spec, issued, authority.generation) };
-  const expiry = nearItsEnd(question, issued, authority);
-  return expiry !== 'current' || question.keepsSpecification ? expiry : otherLifetime(question, issued, authority);
+  const expiry = expiryStatus(question, issued, authority);
+  return expiry !== 'current' || question.keepsSpecification ? expiry : lifetimeStatus(question, issued, authority);
 }
 
-/** What came back signed for exactly this, and is still good. `key`: as in the inventory. */
+/** The externally signed certificate for exactly this spec, if it has not expired. `key`: `host/name`. */
 export function answerTo(
   { requests = {} }: Inventory,
-  { key, spec, signer, now }: { key: string; spec: CertificateSpec; signer: AuthorityRecord; now: number },
+  { key, spec, signer, now }: { key: string; spec: CertificateSpec; signer: CaRecord; now: number },
 ): (Requested & { certificateSha256: string; notAfter: number }) | undefined {
   const request = requests[key];
   const { certificateSha256, notAfter = 0 } = request ?? {};
@@ -63,7 +65,10 @@ export function answerTo(
     : undefined;
 }
 
-/** Who cannot sign it here says what to do, whether or not a plan has told it before. `names`: HOST/NAME; `early`: what `certs requests` has to be told. */
+/**
+ * The error for certificates that must be signed externally. It includes instructions, even if a plan has shown them already. `names`:
+ * HOST/NAME; `early`: extra arguments for `certs requests`.
+ */
 export const unsigned = (names: readonly string[], early: readonly string[] = []): SlipwayError =>
   new SlipwayError(
     `${names.length === 1 ? 'a certificate' : `${names.length} certificates`} must be signed where the CA key is kept: ${names.slice(0, 5).join(', ')}${names.length > 5 ? ', ...' : ''}`,
@@ -74,24 +79,24 @@ export const unsigned = (names: readonly string[], early: readonly string[] = []
     },
   );
 
-export const keyLost = (name: Authority): SlipwayError =>
+export const keyLost = (name: CaName): SlipwayError =>
   new SlipwayError(`no certificate can be issued: the key of the ${name} CA is lost, and its replacement has not begun`, {
     code: 'RECOVERY_UNFINISHED',
     category: 'refused',
     hint: 'run slipway state recover again',
   });
 
-/** sha256 (hex) of everything that the bytes of a certificate depend on; where the files go is not part of it. */
+/** The sha256 (hex) of everything that determines a certificate's content. File paths are not included. */
 export function specDigest(spec: CertificateSpec, authorityGeneration: number): string {
   return sha256Of(JSON.stringify(content(spec, authorityGeneration)));
 }
 
-/** The same as text, field by field. */
+/** The inputs of `specDigest` as text, by field. */
 export function specFields(spec: CertificateSpec, authorityGeneration: number): Record<string, string> {
   return Object.fromEntries(Object.entries(content(spec, authorityGeneration)).map(([field, values]) => [field, values.join(' ')]));
 }
 
-/** Lists that are sets are sorted: their order changes nothing. */
+/** Unordered lists are sorted, so that their order does not affect the digest. */
 function content(spec: CertificateSpec, authorityGeneration: number): Record<string, readonly (string | number)[]> {
   return {
     authority: [spec.authority, authorityGeneration],
@@ -117,15 +122,15 @@ function changeOf(spec: CertificateSpec, issued: Issued, authorityGeneration: nu
   return words.length === 0 ? 'specification changed' : `specification changed: ${words.join(', ')}`;
 }
 
-function nearItsEnd(
+function expiryStatus(
   { spec, now, renewBeforeDays }: CertificateQuestion,
   issued: Issued,
   authority: { notAfter: number },
 ): 'current' | { issue: string } {
   const left = issued.notAfter - now;
-  // Another certificate would end at the same moment, with its authority: that one must be replaced first.
+  // A new certificate would also expire with its CA, so the CA must be rotated first.
   if (left > 0 && issued.notAfter >= authority.notAfter) return 'current';
-  // A short-lived certificate would otherwise be due from its first moment.
+  // Without this cap, a short-lived certificate would be due for renewal as soon as it is issued.
   const due = Math.min(renewBeforeDays, ((lifetimeOf(spec) ?? Infinity) * 2) / 3) * DAY;
   if (left > due) return 'current';
   if (left <= 0) return { issue: `expired on ${new Date(issued.notAfter).toISOString().slice(0, 10)}` };
@@ -133,7 +138,7 @@ function nearItsEnd(
 }
 
 /** Whether it was issued under another setting of `pki.certificateDays`. */
-function otherLifetime({ spec, now }: CertificateQuestion, issued: Issued, authority: AuthorityRecord): 'current' | { issue: string } {
+function lifetimeStatus({ spec, now }: CertificateQuestion, issued: Issued, authority: CaRecord): 'current' | { issue: string } {
   if (signsElsewhere(authority)) return 'current';
   const most = lifetimeOf(spec);
   if (most === undefined) return issued.notAfter < authority.notAfter ? { issue: 'expires before its CA' } : 'current';

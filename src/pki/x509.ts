@@ -2,7 +2,10 @@ import { createHash, createPrivateKey, generateKeyPair, randomBytes, webcrypto, 
 import { promisify } from 'node:util';
 import { DAY } from '../base/time.ts';
 
-/** The library costs 60 ms to load, which `--help` and `validate` need not pay; it throws unless reflect-metadata came first (PeculiarVentures/x509#57). */
+/**
+ * Loads the library lazily, so that `--help` and `validate` save 60 ms. It throws unless reflect-metadata is loaded first
+ * (PeculiarVentures/x509#57).
+ */
 export function loadX509(): Promise<typeof import('@peculiar/x509')> {
   loading ??= import('reflect-metadata').then(() => import('@peculiar/x509'));
   return loading;
@@ -10,12 +13,15 @@ export function loadX509(): Promise<typeof import('@peculiar/x509')> {
 
 let loading: Promise<typeof import('@peculiar/x509')> | undefined;
 
-/** What a key says of itself takes the place of the name. */
+/** The signing key's own algorithm overrides `name`. */
 export const signingAlgorithm = { name: 'ECDSA', hash: 'SHA-256' } as const;
 
 const curves: Readonly<Record<string, string>> = { prime256v1: 'P-256', secp384r1: 'P-384', secp521r1: 'P-521' };
 
-/** For WebCrypto; undefined for keys that no authority of a cluster should have: all daemons and clients must be able to check their signatures. */
+/**
+ * The key's WebCrypto algorithm. Undefined for keys that a cluster CA must not have, because not all daemons and clients can verify their
+ * signatures.
+ */
 export function algorithmOf({
   asymmetricKeyType: type,
   asymmetricKeyDetails: details,
@@ -28,7 +34,9 @@ export function algorithmOf({
 /** A host whose clock is a little behind must accept what was just issued. */
 const clockTolerance = 5 * 60 * 1000;
 
-/** A P-256 key: the public half as DER (SPKI), the private one as PEM (PKCS #8), which kube-apiserver, etcd, HAProxy and OpenSSL all read. */
+/**
+ * A P-256 key: the public half as DER (SPKI), the private one as PEM (PKCS #8), which kube-apiserver, etcd, HAProxy and OpenSSL all read.
+ */
 export async function newKeyPair(): Promise<{ publicDer: Buffer; keyPem: string }> {
   const { publicKey, privateKey } = await promisify(generateKeyPair)('ec', {
     namedCurve: 'P-256',
@@ -56,7 +64,7 @@ export function serialNumber(): string {
   return bytes.toString('hex');
 }
 
-/** `now` and the result's times in milliseconds since 1970; certificates count in seconds, so the end is rounded up, never short of what was asked. */
+/** The validity period from `now` (milliseconds since 1970). Certificates count whole seconds, so the expiry is rounded up, never down. */
 export function validity(now: number, days: number): { notBefore: Date; notAfter: Date } {
   const seconds = (milliseconds: number): Date => new Date(Math.ceil(milliseconds / 1000) * 1000);
   return { notBefore: seconds(now - clockTolerance), notAfter: seconds(now + days * DAY) };

@@ -1,6 +1,6 @@
 import ssh2 from 'ssh2/lib/protocol/constants.js';
 
-/** By ssh2's names for the lists, most wanted first. */
+/** Algorithm lists under ssh2's names, most preferred first. */
 export interface Algorithms {
   kex: readonly string[];
   cipher: readonly string[];
@@ -18,7 +18,7 @@ const lists = [
 const usesSha1 = (name: string): boolean => /sha1|^ssh-(?:rsa|dss)$/.test(name);
 const modern = (names: readonly string[]): readonly string[] => names.filter((name) => !usesSha1(name));
 
-export const usualAlgorithms: Algorithms = {
+export const defaultAlgorithms: Algorithms = {
   kex: modern(ssh2.DEFAULT_KEX),
   cipher: modern(ssh2.DEFAULT_CIPHER),
   hmac: modern(ssh2.DEFAULT_MAC),
@@ -26,8 +26,9 @@ export const usualAlgorithms: Algorithms = {
 };
 
 /**
- * The lists that ssh_config sets, without what ssh2 does not know: `config` and `builtIn` (OpenSSH without any configuration) give what `ssh -G` prints
- * for a keyword. A list can be empty. SHA-1 counts where it was asked for, not where OpenSSH has it among others anyway.
+ * The lists that ssh_config sets, without the algorithms that ssh2 does not support, so a list can be empty. `config` and `builtIn`
+ * (OpenSSH without any configuration) return what `ssh -G` prints for a keyword. SHA-1 is kept only where it was explicitly requested, not
+ * where OpenSSH's default lists it among others.
  */
 export function configuredAlgorithms(
   config: (keyword: string) => string | undefined,
@@ -36,7 +37,7 @@ export function configuredAlgorithms(
   return lists.flatMap(({ setting, list, supported }) => {
     const [value, usual] = [config(setting.toLowerCase()), builtIn(setting.toLowerCase())];
     if (value === undefined || value === usual) return [];
-    // A host's certificate is asked for apart (host-certificate.ts); its key then is a plain one.
+    // Host certificates are fetched separately (host-certificate.ts), and the connection then uses the plain key.
     const plain = new Set(value.split(',').map((name) => name.replace(/-cert-v01@openssh\.com$/, '')));
     const known = [...plain].filter((name) => supported.includes(name));
     const wanted = known.filter((name) => !usesSha1(name) || usual?.split(',').includes(name) !== true);

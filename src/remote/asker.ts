@@ -1,13 +1,13 @@
 import { isSlipwayError } from '../base/errors.ts';
-import { passwordTrials, userOf, type Verdict } from './password-trials.ts';
+import { passwordAttempts, userOf, type Verdict } from './password-attempts.ts';
 import type { HostKeyQuestion, Prompts, SecretQuestion } from './target.ts';
 
-/** The questions of all connections of a run: one at a time, and the same one only once. */
+/** Handles the prompts of all connections in a run: one at a time, and each distinct prompt only once. */
 export interface Asker {
-  /** With the `verdict` that its host will give, a password comes only when it may be sent there: see passwordTrials. */
+  /** `verdict` is the host's future response. With it, a password is returned only when it may be sent there: see passwordAttempts. */
   secret(question: SecretQuestion, verdict?: Promise<Verdict>): Promise<string | undefined>;
   hostKey(question: HostKeyQuestion): Promise<boolean>;
-  /** Runs something else that may wait for a person, such as an agent that wants its key to be touched. */
+  /** Runs another task that may wait for the user, such as an agent that needs its hardware key to be touched. */
   waitFor<T>(task: () => Promise<T>): Promise<T>;
 }
 
@@ -25,9 +25,9 @@ export function askerFor(prompts: Prompts | undefined): Asker {
 
 function createAsker(prompts: Prompts): Asker {
   let last: Promise<unknown> = Promise.resolve();
-  const inTurn = <T>(task: () => Promise<T>): Promise<T> => {
+  const enqueue = <T>(task: () => Promise<T>): Promise<T> => {
     const mine = last.then(task);
-    // Who has interrupted one question wants none of the others.
+    // After the user interrupts one prompt, the queued prompts are cancelled too.
     last = mine.catch((error: unknown) => (isSlipwayError(error) && error.code === 'ABORTED' ? mine : undefined));
     last.catch(() => {});
     return mine;
@@ -35,12 +35,12 @@ function createAsker(prompts: Prompts): Asker {
   const ask = sharing(prompts);
   const secrets = new Map<string, Promise<string | undefined>>();
   const hostKeys = new Map<string, Promise<boolean>>();
-  const mayBeSent = passwordTrials();
+  const mayBeSent = passwordAttempts();
   return {
     async secret(question, verdict) {
-      if (question.kind === 'answer') return inTurn(() => prompts.secret(question));
+      if (question.kind === 'answer') return enqueue(() => prompts.secret(question));
       const key = `${question.kind} ${question.subject}`;
-      const answer = secrets.get(key) ?? inTurn(() => ask(question));
+      const answer = secrets.get(key) ?? enqueue(() => ask(question));
       secrets.set(key, answer);
       const secret = await answer;
       if (secret !== undefined && verdict !== undefined) await mayBeSent(question, secret, verdict);
@@ -48,7 +48,7 @@ function createAsker(prompts: Prompts): Asker {
     },
     hostKey(question) {
       const key = `${question.host} ${question.address} ${question.fingerprint}`;
-      const answer = hostKeys.get(key) ?? inTurn(() => prompts.hostKey(question));
+      const answer = hostKeys.get(key) ?? enqueue(() => prompts.hostKey(question));
       hostKeys.set(key, answer);
       return answer;
     },
@@ -56,7 +56,7 @@ function createAsker(prompts: Prompts): Asker {
   };
 }
 
-/** A host is a stranger: it gets the password of another only where a person has said so. For one question at a time. */
+/** Hosts are untrusted: one gets the password of another only if the user agrees. Must be called for one prompt at a time. */
 function sharing(prompts: Prompts): Asker['secret'] {
   const firsts = new Map<string, { password: string; isForAll?: boolean }>();
   return async (question) => {

@@ -1,15 +1,17 @@
 import type { AnyAuthMethod, AuthenticationType, Client, Prompt } from 'ssh2';
 import type { SlipwayError } from '../base/errors.ts';
 import { identities, type LoginOptions } from './identities.ts';
-import type { AwaitedVerdict } from './password-trials.ts';
+import type { AwaitedVerdict } from './password-attempts.ts';
 import type { Target } from './target.ts';
 
 export interface Authentication {
-  /** ssh2's authHandler: called for every next attempt. What it says of the last one may be stale: see onRefusal. */
+  /** ssh2's authHandler, called for each attempt. Its arguments about the previous attempt may be stale: see onRefusal. */
   next(left: unknown, partial: unknown, use: (method: AnyAuthMethod | false) => void): void;
   /** To be called after the handshake, before the first attempt. */
   listen(client: Client): void;
-  /** Rejects when the login is not to go on: the connection must then be ended. Never resolves, never unhandled. */
+  /**
+   * Rejects when the login is abandoned; the caller must then close the connection. Never resolves, and is never an unhandled rejection.
+   */
   readonly givenUp: Promise<never>;
   failure(): SlipwayError | undefined;
   readonly offered: readonly string[];
@@ -19,9 +21,9 @@ export interface Authentication {
   accepted(): readonly string[];
   /** Whether a password was sent. */
   passwordTried(): boolean;
-  /** Whether the server would take a password or an answer, and got none because nobody knows who it is (`hostKeys: off`). */
+  /** Whether the server accepts a password or an answer, but none was sent because its identity is unverified (`hostKeys: off`). */
   withheld(): boolean;
-  /** What the server asked and nobody could answer. */
+  /** The server's prompts that could not be answered. */
   unanswered(): readonly string[];
   /** What the server displayed during the login, such as the reason why an account is locked. */
   banner(): string;
@@ -32,7 +34,10 @@ const BANNER_LIMIT = 1000;
 
 type Refusal = [left: AuthenticationType[], partial: boolean];
 
-/** ssh2 keeps to itself what the server says to a key of an agent, and to ask again (`none`) counts as a failure against MaxAuthTries. */
+/**
+ * Intercepts authentication failures. ssh2 does not expose the server's response to an agent key, and asking again (`none`) counts as a
+ * failure against MaxAuthTries.
+ */
 function onRefusal(client: Client, listener: (refusal: Refusal) => void): void {
   type Handlers = { USERAUTH_FAILURE: (protocol: unknown, ...refusal: Refusal) => void };
   const handlers = (client as unknown as { _protocol: { _handlers: Handlers } })._protocol._handlers;
@@ -43,10 +48,10 @@ function onRefusal(client: Client, listener: (refusal: Refusal) => void): void {
   };
 }
 
-/** A login's own password and nothing else: not "One-time password:", "New password:" or "Password and code:". */
+/** Matches only a prompt for the login password: not "One-time password:", "New password:" or "Password and code:". */
 const passwordPrompt = /^(?:\S+'s |(?:unix|ldap|login) |enter (?:your )?)?password(?: for \S+)?:?$/i;
 
-/** Keys first, then a password if the server takes one and somebody can be asked. Each is tried once: hosts lock accounts out. */
+/** Tries keys first, then a password if the server accepts one and the user can be prompted. Each is tried once, to avoid lockouts. */
 export async function authentication(target: Target, options: LoginOptions, { verdict, tell }: AwaitedVerdict): Promise<Authentication> {
   const { asker } = options;
   const keys = await identities(target, options);
@@ -72,7 +77,7 @@ export async function authentication(target: Target, options: LoginOptions, { ve
     const untried = (name: string): boolean => !tried.has(name) && (left === null || left.includes(name as AuthenticationType));
     if (keys.failure() !== undefined) return false;
     if (passwordTried && partial) tell('accepted');
-    // One at a time: after the right key the server may want something else, and would count every further one as a failure.
+    // Offer one key at a time: after the right key the server may require another method, and would count further keys as failures.
     if (agents.length > 0 && (left?.includes('publickey') ?? true)) return { type: 'agent', username, agent: agents.shift()! };
     if (left === null && !tried.has('none')) return none();
     if (target.hostKeys === 'off') {
@@ -84,12 +89,12 @@ export async function authentication(target: Target, options: LoginOptions, { ve
       const answer = await password();
       if (answer !== undefined) return { type: 'password', username, password: answer };
     }
-    // Where a password was refused, the same one again would only count as a second failure; where it was one of several proofs, another is asked for.
+    // Resending a refused password would only count as a second failure. After a partial success, the next factor is requested.
     if (left !== null && untried('keyboard-interactive') && (!passwordTried || partial)) {
       tried.add('keyboard-interactive');
       return { type: 'keyboard-interactive', username, prompt: (...[, , , prompts, finish]) => answerAll(prompts, finish) };
     }
-    // Some servers let in whom nobody has given a password (PermitEmptyPasswords).
+    // Some servers allow a login to an account that has no password (PermitEmptyPasswords).
     return partial || passwordTried || tried.has('none') ? false : none();
   };
 
@@ -102,15 +107,15 @@ export async function authentication(target: Target, options: LoginOptions, { ve
     const answers = async (): Promise<string[]> => {
       const list: string[] = [];
       for (const prompt of prompts.map((one) => one.prompt.trim())) {
-        // Who has had the password and asks again wants something else.
+        // Once the password has been sent, a further prompt is for something else.
         const wanted = !passwordTried && passwordPrompt.test(prompt);
-        // Whatever becomes of the login now may be due to that.
+        // From here on, the outcome of the login may depend on this answer instead of the password.
         if (passwordTried) tell('unknown');
         const subject = `${username}@${target.name} ${prompt}`;
         const answer = wanted ? await password() : await asker.secret({ kind: 'answer', subject, host: target.name });
         if (answer === undefined) {
           unanswered.push(prompt);
-          // PAM counts an empty answer as a failure, towards locking the account; who hangs up is not counted.
+          // PAM counts an empty answer towards locking the account, but does not count a disconnect.
           throw Object.assign(new Error('a question has no answer'), { level: 'client-authentication' });
         }
         list.push(answer);

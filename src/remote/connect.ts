@@ -11,14 +11,14 @@ export interface ConnectOptions {
   prompts?: Prompts | undefined;
   signal?: AbortSignal | undefined;
   log?: ((entry: RemoteLogEntry) => void) | undefined;
-  /** Default: every 10 s, lost after 3 during which the host has said nothing. */
+  /** Default: every 10 s; the connection is lost after 3 intervals with no data from the host. */
   keepalive?: { intervalMs: number; count: number } | undefined;
 }
 
 /**
- * Connects to a host: verifies its key, logs in, and makes sure that scripts can become root, so that everything that can be refused
- * is refused before anything is changed. Rejects with REMOTE_UNREACHABLE, HOST_KEY_*, AUTH_*, KEY_*, SUDO_*, LOGIN_SHELL_REFUSED, ABORTED.
- * Jump hosts are shared with others: closing the runner leaves them open.
+ * Connects to a host: verifies its key, logs in, and checks that scripts can become root, so that any refusal comes before anything is
+ * changed. Rejects with REMOTE_UNREACHABLE, HOST_KEY_*, AUTH_*, KEY_*, SUDO_*, LOGIN_SHELL_REFUSED, ABORTED.
+ * Jump host connections are shared, so closing the runner leaves them open.
  */
 export async function connectThrough(target: Target, hops: Hops, options: ConnectOptions): Promise<{ runner: Runner; link: Link }> {
   const asker = askerFor(options.prompts);

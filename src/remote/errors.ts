@@ -1,14 +1,14 @@
 import { messageOf, SlipwayError, type ErrorDetails } from '../base/errors.ts';
 import type { Target } from './target.ts';
 
-/** What a remote error tells beside host and code; the category is `unreachable` unless it says otherwise. */
+/** The details of a remote error besides host and code. The category defaults to `unreachable`. */
 type Details = Partial<Omit<ErrorDetails, 'code'>> & { message: string };
 
 export function remoteError(host: string, code: string, { message, ...details }: Details): SlipwayError {
   return new SlipwayError(message, { category: 'unreachable', where: { host }, ...details, code });
 }
 
-/** The connection went while something was under way: its outcome is unknown. */
+/** The connection was lost during an operation, whose outcome is unknown. */
 export function connectionLost(host: string, cause?: unknown): SlipwayError {
   const why = cause === undefined ? '' : ` (${messageOf(cause)})`;
   return remoteError(host, 'REMOTE_CONNECTION_LOST', {
@@ -22,7 +22,7 @@ export function aborted(host: string): SlipwayError {
   return remoteError(host, 'ABORTED', { message: `interrupted while working on ${host}`, category: 'aborted' });
 }
 
-/** Whoever answers in the place of a host whose key is not checked would be told its password. */
+/** No password is sent to a host whose key is not verified, because an impersonator would receive it. */
 export function passwordWithheld(host: string, { message, cause }: { message: string; cause?: unknown }): SlipwayError {
   return remoteError(host, 'PASSWORD_WITHHELD', {
     message: `${message}: its host key is not checked (hostKeys: off)`,

@@ -5,10 +5,10 @@ import { createHops } from './hops.ts';
 import type { Runner } from './runner.ts';
 import type { Target } from './target.ts';
 
-/** The hosts of a run, each connected when it is first needed, and once. */
+/** The hosts of a run. Each is connected once, when it is first needed. */
 export interface Fleet {
   readonly names: readonly string[];
-  /** The host's runner. Rejects as `connect` does; a later call tries again, also after the connection was lost (the host was restarted). */
+  /** The host's runner. Rejects like `connectThrough`. A later call tries again, also after a lost connection (e.g. a reboot). */
   runner(name: string): Promise<Runner>;
   /** Ends all connections; the fleet can be used again. */
   closeAll(): Promise<void>;

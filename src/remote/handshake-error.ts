@@ -16,7 +16,7 @@ const networkHints: Record<string, string> = {
   ECONNRESET: 'The other side closed at once: sshd may be overloaded (MaxStartups), or block this address.',
 };
 
-// What ssh2 and node-ssh say when the other side hangs up; node-ssh's error has the code ETIMEDOUT though nothing timed out.
+// The messages of ssh2 and node-ssh when the server disconnects. node-ssh's error has the code ETIMEDOUT, although nothing timed out.
 const closedEarly = 'Connection lost before handshake';
 const closed = 'No response from server';
 
@@ -35,7 +35,7 @@ export function isClosed(error: unknown): boolean {
   );
 }
 
-/** Says in one of our codes why connecting or authenticating failed. */
+/** Converts a connection or authentication failure to a SlipwayError. */
 export function handshakeError(target: Target, error: unknown, auth?: Authentication): SlipwayError {
   const message = messageOf(error);
   const { code, level } = (typeof error === 'object' && error !== null ? error : {}) as { code?: unknown; level?: unknown };
@@ -70,7 +70,7 @@ const serverMessage = (auth: Authentication | undefined): string[] => (auth?.ban
 
 function authRefused(target: Target, auth: Authentication | undefined, cause: unknown): SlipwayError {
   const login = `${target.user}@${target.name}`;
-  // A certificate beside a key may be for other hosts: it is blamed only where nothing but keys could have helped.
+  // A certificate next to a key may be for other hosts, so it is blamed only when the server accepts nothing but keys.
   const onlyKeys = auth?.accepted().every((method) => method !== 'password' && method !== 'keyboard-interactive');
   if (auth !== undefined && auth.certificates.length > 0 && onlyKeys === true && !isTooMany(cause)) {
     return remoteError(target.name, 'AUTH_CERTIFICATE_UNSUPPORTED', {
@@ -88,7 +88,7 @@ function authRefused(target: Target, auth: Authentication | undefined, cause: un
   const asked =
     auth
       ?.unanswered()
-      // What follows "Password:" would be hidden as one.
+      // Drop the colon, or the text after "Password:" would be redacted.
       .map((prompt) => `; could not answer the prompt "${prompt.replace(/:$/, '')}"`)
       .join('') ?? '';
   const accepted = auth !== undefined && auth.accepted().length > 0 ? `; the server accepts: ${auth.accepted().join(', ')}` : '';

@@ -3,7 +3,7 @@ import type { Asker } from './asker.ts';
 import type { Target } from './target.ts';
 import { dial, type DialOptions, type Link } from './transport.ts';
 
-/** Connections to jump hosts, each opened once and used by every host behind it: a bastion's sshd starts refusing at ten logins at a time. */
+/** Connections to jump hosts, each opened once and shared by all hosts behind it: sshd starts refusing at ten concurrent logins. */
 export interface Hops {
   /** The connection to the last jump host of the chain; undefined for an empty chain. */
   through(chain: readonly Target[], options: Omit<DialOptions, 'via'>): Promise<Link | undefined>;
@@ -23,7 +23,7 @@ function askerOfHop(asker: Asker): Asker {
   };
 }
 
-/** It would be the same for the next host, and jump hosts lock out whoever fails often. */
+/** A refusal is cached: it would repeat for the next host, and jump hosts lock out clients that fail often. */
 const isRefusal = (error: unknown): boolean => isSlipwayError(error) && /^(AUTH_|HOST_KEY_|PASSWORD_WITHHELD)/.test(error.code);
 
 export function createHops(): Hops {
@@ -52,7 +52,7 @@ export function createHops(): Hops {
     async close() {
       const links = await Promise.all([...hops.values()].map(({ opening }) => opening.catch(() => undefined)));
       hops.clear();
-      // A connection is closed over the one that carries it: the last opened first.
+      // Close in reverse order, because each connection runs over the one opened before it.
       for (const link of links.reverse()) await link?.close();
     },
   };

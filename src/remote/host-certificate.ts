@@ -4,10 +4,10 @@ import { parseKey } from './key-file.ts';
 
 /** An OpenSSH certificate of a host (PROTOCOL.certkeys in OpenSSH's source). */
 export interface HostCertificate {
-  /** The key that it vouches for, as a host without certificates presents it. */
+  /** The certified key, in the form that a host without a certificate presents. */
   key: Buffer;
   authority: Buffer;
-  /** Why it proves nothing for a host of that name now; undefined: it is good. */
+  /** Why the certificate is not valid for this host name at this time; undefined if it is valid. */
   problem(name: string, now: Date): string | undefined;
 }
 
@@ -16,7 +16,7 @@ const offered = ['ssh-ed25519', 'ecdsa-sha2-nistp256', 'ecdsa-sha2-nistp384', 'e
   (type) => `${type}${suffix}`,
 );
 
-/** A public key for each way to exchange keys. Any 32 bytes are one of X25519. */
+/** Generates a public key for each key exchange method. Any 32 bytes are a valid X25519 key. */
 const exchanges: Readonly<Record<string, () => Buffer>> = {
   'curve25519-sha256': () => randomBytes(32),
   'curve25519-sha256@libssh.org': () => randomBytes(32),
@@ -25,7 +25,7 @@ const exchanges: Readonly<Record<string, () => Buffer>> = {
   'ecdh-sha2-nistp521': () => createECDH('secp521r1').generateKeys(),
 };
 
-/** By the name of the signature; ssh-rsa, which is SHA-1, is left out on purpose. */
+/** By signature algorithm. ssh-rsa is deliberately omitted, because it uses SHA-1. */
 const signatures: Readonly<Record<string, { key: string; hash: string | null; half?: number }>> = {
   'ssh-ed25519': { key: 'ssh-ed25519', hash: null },
   'ecdsa-sha2-nistp256': { key: 'ecdsa-sha2-nistp256', hash: 'sha256', half: 32 },
@@ -35,7 +35,7 @@ const signatures: Readonly<Record<string, { key: string; hash: string | null; ha
   'rsa-sha2-512': { key: 'ssh-rsa', hash: 'sha512' },
 };
 
-/** Undefined: it is none. */
+/** Returns undefined if the data is not a certificate. */
 export function parseCertificate(data: Buffer): HostCertificate | undefined {
   try {
     return certificateIn(data);
@@ -54,7 +54,7 @@ function certificateIn(data: Buffer): HostCertificate {
   const key = Buffer.concat([string(type.slice(0, -suffix.length)), ...Array.from({ length: keyFields }, () => string(fields.string()))]);
   fields.number(8); // serial
   const ofHost = fields.number(4) === 2n;
-  fields.string(); // its name
+  fields.string(); // key id
   const principals = reader(fields.string()).texts();
   const [from, until] = [fields.number(8), fields.number(8)];
   const critical = fields.string();
@@ -87,7 +87,7 @@ function isSigned(data: Buffer, by: { authority: Buffer; signature: Buffer }): b
   try {
     return hasSigned(data, by);
   } catch {
-    // What is malformed proves nothing either.
+    // A malformed signature or key is invalid too.
     return false;
   }
 }
@@ -105,7 +105,7 @@ function hasSigned(data: Buffer, { authority, signature }: { authority: Buffer; 
   return verify(kind.hash, data, { key: publicKey, dsaEncoding: 'ieee-p1363' }, Buffer.concat(both));
 }
 
-/** A number in so many bytes: on the wire it has no zeros before it, or one. */
+/** Pads a number to a fixed length. On the wire it has at most one leading zero byte. */
 function fixed(number: Buffer, length: number): Buffer {
   const digits = number[0] === 0 ? number.subarray(1) : number;
   if (digits.length > length) throw new RangeError('a number is too long');
@@ -113,10 +113,10 @@ function fixed(number: Buffer, length: number): Buffer {
 }
 
 /**
- * Asks a server for its certificate, over a connection of its own: ssh2 takes no part in a key exchange with one. What is asked for here is public, and
- * proves something by its signature alone; that the host has the key is seen when ssh2 connects. Undefined: the server has none.
+ * Fetches a server's certificate over a separate connection, because ssh2 cannot do a key exchange with one. The certificate is public and
+ * is verified by its signature; the host proves that it has the key when ssh2 connects. Returns undefined if the server has no certificate.
  */
-export async function askCertificate(stream: Duplex): Promise<Buffer | undefined> {
+export async function fetchHostCertificate(stream: Duplex): Promise<Buffer | undefined> {
   const incoming = bytesOf(stream);
   stream.write('SSH-2.0-Slipway\r\n');
   while (!(await incoming.line()).startsWith('SSH-')) continue;
@@ -126,7 +126,7 @@ export async function askCertificate(stream: Duplex): Promise<Buffer | undefined
   if (!offered.some((type) => types.includes(type))) return undefined;
   const exchange = Object.keys(exchanges).find((method) => methods.includes(method));
   if (exchange === undefined) throw new Error('no matching key exchange to ask for its certificate');
-  // Nothing will be encrypted, so the server's own ciphers, MACs, compressions and languages will do, each for both directions.
+  // Nothing will be encrypted, so echo the server's own lists of ciphers, MACs, compression methods and languages, for both directions.
   const lists = [exchange, offered.join(','), ...Array.from({ length: 8 }, () => theirs.string())];
   stream.write(packet(Buffer.concat([Buffer.of(20), randomBytes(16), ...lists.map(string), Buffer.alloc(5)])));
   stream.write(packet(Buffer.concat([Buffer.of(30), string(exchanges[exchange]!())])));
@@ -144,7 +144,7 @@ function string(value: Buffer | string): Buffer {
   return Buffer.concat([length, bytes]);
 }
 
-/** Before keys are exchanged a packet is its length, the length of its padding, what it says, and the padding (RFC 4253 6). */
+/** Builds an unencrypted packet: length, padding length, payload and padding (RFC 4253 6). */
 function packet(payload: Buffer): Buffer {
   const padding = 16 - ((5 + payload.length) % 8);
   const head = Buffer.alloc(5);
@@ -153,7 +153,7 @@ function packet(payload: Buffer): Buffer {
   return Buffer.concat([head, payload, Buffer.alloc(padding)]);
 }
 
-/** RFC 4253 6.1: no more must be understood. */
+/** The largest packet that an implementation must accept (RFC 4253 6.1). */
 const longestPacket = 35_000;
 
 function bytesOf(stream: Duplex): { line(): Promise<string>; packet(): Promise<Buffer> } {
@@ -187,7 +187,7 @@ interface Reader {
   number(bytes: number): bigint;
 }
 
-/** Fields of SSH's wire format (RFC 4251 5), one after the other. Throws RangeError at the end. */
+/** Reads consecutive fields of SSH's wire format (RFC 4251 5). Throws RangeError past the end of the data. */
 function reader(data: Buffer): Reader {
   let at = 0;
   const take = (length: number): Buffer => {

@@ -2,11 +2,11 @@ import { appendFile, mkdir, readFile, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { quote } from '../base/quote.ts';
 import { isCode, messageOf, type SlipwayError } from '../base/errors.ts';
-import { usualAlgorithms } from './algorithms.ts';
+import { defaultAlgorithms } from './algorithms.ts';
 import { remoteError } from './errors.ts';
 import { parseCertificate } from './host-certificate.ts';
 import {
-  authoritiesFor,
+  casFor,
   fingerprint,
   keyType,
   knownHostsName,
@@ -20,7 +20,7 @@ import { hasRevoked } from './revoked-keys.ts';
 import type { HostKeyQuestion, Target } from './target.ts';
 
 export interface HostKeyCheck {
-  /** The key types to ask the server for, most wanted first: without this a host known by one type could present another and look unknown. */
+  /** The key types to request, most preferred first. Otherwise a host known by one type could present another and appear unknown. */
   algorithms: string[];
   /** Throws HOST_KEY_CHANGED, HOST_KEY_UNKNOWN, HOST_KEY_REVOKED. Called before any credential is sent. */
   check(key: Buffer): Promise<void>;
@@ -29,7 +29,7 @@ export interface HostKeyCheck {
 export interface HostKeyOptions {
   confirm?: ((question: HostKeyQuestion) => Promise<boolean>) | undefined;
   warn: (message: string) => void;
-  /** Asks the host for its certificate; undefined: it has none. */
+  /** Fetches the host's certificate; undefined if it has none. */
   certificate: () => Promise<Buffer | undefined>;
 }
 
@@ -69,15 +69,15 @@ function knownName(target: Target): string {
 }
 
 /**
- * The key that an authority of known_hosts vouches for, as if it stood there itself: ssh2 knows plain host keys only, and the certificate says which one
- * is the host's. A host whose own key is known is not asked for a certificate.
+ * Returns the key certified by a CA in known_hosts, as if it were an entry of its own. ssh2 supports only plain host keys, so the
+ * certificate determines which one to expect. A host whose key is already known is not asked for a certificate.
  */
 async function certified(
   target: Target,
   entries: readonly KnownHost[],
   { certificate }: Pick<HostKeyOptions, 'certificate'>,
 ): Promise<{ vouched: KnownHost[]; problem?: string }> {
-  const authorities = authoritiesFor(entries, knownAs(target));
+  const authorities = casFor(entries, knownAs(target));
   if (authorities.length === 0 || knownTypes(entries, knownAs(target)).length > 0) return { vouched: [] };
   const data = await certificate();
   if (data === undefined) return { vouched: [], problem: 'the host has no certificate' };
@@ -93,7 +93,7 @@ async function certified(
 }
 
 function orderedAlgorithms(target: Target, known: readonly string[]): string[] {
-  const offered = target.algorithms?.serverHostKey ?? usualAlgorithms.serverHostKey;
+  const offered = target.algorithms?.serverHostKey ?? defaultAlgorithms.serverHostKey;
   const wanted = signatureAlgorithms.filter(({ type }) => known.includes(type));
   const others = signatureAlgorithms.filter(({ type }) => !known.includes(type));
   return [...wanted, ...others].flatMap(({ algorithms }) => algorithms).filter((name) => offered.includes(name));
@@ -137,7 +137,7 @@ function revoked(target: Target, key: Buffer, { file, line }: { file: string; li
   });
 }
 
-/** A host by its name in the file, with its address where that is something else. */
+/** A host's name in the cluster file, with its address if that differs. */
 const called = (name: string, address: string): string => (name === address ? name : `${name} (${address})`);
 
 function changed(target: Target, entry: KnownHost, presented: { type: string; print: string }): SlipwayError {
@@ -164,7 +164,7 @@ function unknown(target: Target, question: HostKeyQuestion, problem: string | un
   });
 }
 
-/** The lines of the files that concern the host. */
+/** The known_hosts lines that apply to the host. */
 async function readKnownHosts(target: Target): Promise<KnownHost[]> {
   const files = await Promise.all(
     target.knownHosts.map(async (file) => {
@@ -181,7 +181,7 @@ async function readKnownHosts(target: Target): Promise<KnownHost[]> {
 
 type Lines = ReturnType<typeof linesFor>;
 
-/** By file: as it was when it was read last. Every host of a fleet asks twice. */
+/** Caches each parsed file, because every host of a fleet reads it twice. */
 const read = new Map<string, { version: string; lines: Promise<Lines> }>();
 
 async function linesOf(file: string): Promise<Lines> {
@@ -206,7 +206,7 @@ function unreadable(target: Target, file: string, error: unknown): SlipwayError 
 
 let recording: Promise<unknown> = Promise.resolve();
 
-/** One after the other: two hosts that answer at the same time must not write into each other's line. */
+/** Appends are serialized, so that two hosts that respond at the same time do not interleave their lines. */
 async function record(target: Target, type: string, key: Buffer): Promise<void> {
   const file = target.knownHosts[0];
   if (file === undefined) return;

@@ -7,24 +7,24 @@ import type { Asker } from './asker.ts';
 import { remoteError } from './errors.ts';
 import { keyType } from './known-hosts.ts';
 import { keyFileIdentity, parseKey, type Identity } from './key-file.ts';
-import { offersUsualKeys, type Target } from './target.ts';
+import { offersDefaultKeys, type Target } from './target.ts';
 
 export interface Identities {
   /** One for each key, in order; a passphrase is asked for only when the server has accepted the key. */
   agents: readonly InstanceType<typeof ssh2.BaseAgent>[];
   /** Names of the keys that are offered, for the message when none is accepted. */
   offered: readonly string[];
-  /** OpenSSH certificates that were seen and passed over: ssh2 cannot use them. */
+  /** OpenSSH certificates that were found and skipped, because ssh2 cannot use them. */
   certificates: readonly string[];
   /** Key files and an agent that cannot be used, each with the reason. */
   problems: readonly string[];
-  /** Why signing failed, if it did: more telling than the server's refusal. */
+  /** Why signing failed, if it did. This is more informative than the server's refusal. */
   failure(): SlipwayError | undefined;
 }
 
 const usualFiles = ['id_ed25519', 'id_ecdsa', 'id_rsa'];
 
-/** What a login has of the run that it belongs to. */
+/** What a login needs from its run. */
 export interface LoginOptions {
   asker: Asker;
   warn: (message: string) => void;
@@ -45,7 +45,7 @@ export async function identities(target: Target, options: LoginOptions): Promise
     const files: Identity[] = [];
     for (const path of paths) {
       const identity = await keyFileIdentity(path, { target, asker, explicit, certificates }).catch((error: unknown) => {
-        // ssh_config often names files that this machine does not have: that matters only when nothing else is left to offer.
+        // ssh_config often names files that this machine lacks. That is an error only when there is no other key to offer.
         if (!isSlipwayError(error) || error.code !== 'KEY_UNUSABLE') throw error;
         problems.push(error);
         return undefined;
@@ -54,7 +54,7 @@ export async function identities(target: Target, options: LoginOptions): Promise
     }
     return files;
   };
-  const usual = offersUsualKeys(target) ? usualFiles.map((name) => join(homedir(), '.ssh', name)) : [];
+  const usual = offersDefaultKeys(target) ? usualFiles.map((name) => join(homedir(), '.ssh', name)) : [];
   const all = [
     ...(await keysOfFiles(target.identityFiles, true)),
     ...(target.agent ? agentKeys : []),
@@ -105,12 +105,12 @@ function signFailure(target: Target, name: string, error: unknown): SlipwayError
   });
 }
 
-/** ssh2 leaves out what it cannot parse, without a word: certificates and FIDO keys. */
+/** Lists the agent's keys. ssh2 silently omits those that it cannot parse: certificates and FIDO keys. */
 async function keysOfAgent(target: Target, { asker, ...run }: LoginOptions): Promise<Identity[]> {
   const socket = target.agentSocket ?? process.env['SSH_AUTH_SOCK'];
   if (socket === undefined || socket === '' || socket === 'none') return [];
   const agent = ssh2.createAgent(socket);
-  // Some have themselves unlocked first.
+  // Some agents first ask the user to unlock them.
   const keys = await asker.waitFor(() => listed(socket, { ...run, patienceMs: target.connectTimeoutMs }));
   return keys.flatMap((key) => {
     const blob = Buffer.isBuffer(key) ? key : key.getPublicSSH();
@@ -127,13 +127,13 @@ async function keysOfAgent(target: Target, { asker, ...run }: LoginOptions): Pro
   });
 }
 
-/** An agent that does not answer, as one that is forwarded from a machine that sleeps, is no reason to fail: the key files may do. */
+/** An unresponsive agent, such as one forwarded from a sleeping machine, is not an error: the key files may be enough. */
 function listed(
   socket: string,
   { patienceMs, warn, signal }: Omit<LoginOptions, 'asker'> & { patienceMs: number },
 ): Promise<(ParsedKey | Buffer)[]> {
   const agent = ssh2.createAgent(socket);
-  // ssh2 would wait for ever.
+  // ssh2 has no timeout of its own here.
   agent.getStream = (use) => {
     const stream = createConnection({ path: socket, timeout: patienceMs, ...(signal && { signal }) });
     stream.once('timeout', () => {

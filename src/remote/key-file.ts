@@ -7,7 +7,7 @@ import type { Asker } from './asker.ts';
 import { remoteError } from './errors.ts';
 import type { Target } from './target.ts';
 
-/** A key to offer: what is public, who can sign with it, and how to name it in a message. */
+/** A key to offer: its name for messages, its public key and a signing function. */
 export interface Identity {
   name: string;
   publicKey: Buffer;
@@ -17,12 +17,12 @@ export interface Identity {
 export interface KeyFileContext {
   target: Target;
   asker: Asker;
-  /** Named by the user: then a missing or broken file is an error, not something to pass over. */
+  /** The user named this file, so it is an error if it is missing or broken. */
   explicit: boolean;
   certificates: string[];
 }
 
-/** The identity of a key file; undefined when it is one of the usual files and of no use. Throws KEY_UNUSABLE, KEY_PASSPHRASE_*. */
+/** Loads a key file; undefined for an unusable default file or a certificate. Throws KEY_UNUSABLE, KEY_PASSPHRASE_*. */
 export async function keyFileIdentity(path: string, context: KeyFileContext): Promise<Identity | undefined> {
   const text = await readKey(path, context);
   if (text === undefined) return undefined;
@@ -55,7 +55,7 @@ export async function keyFileIdentity(path: string, context: KeyFileContext): Pr
   return { name: path, publicKey: (await decrypt(path, text, context)).getPublicSSH(), sign };
 }
 
-/** ssh2 does not read PKCS#8, which openssl and some clouds write; RSA and ECDSA keys have an older form that it does. */
+/** Converts PKCS#8, which openssl and some clouds write but ssh2 cannot read, to the traditional PEM format of RSA and ECDSA keys. */
 function traditionalPem(text: string): string | undefined {
   if (!text.includes('-----BEGIN PRIVATE KEY-----')) return undefined;
   try {
@@ -72,9 +72,9 @@ function signWith(key: ParsedKey, data: Buffer, hash: string | undefined): Buffe
   return signature;
 }
 
-/** Keys by the text of their file: deriving a key from a passphrase takes a second of pure computing, and a fleet needs it once. */
+/** Decrypted keys by file content. Key derivation takes a second of CPU time, so it is done once for the whole fleet. */
 const decrypted = new Map<string, ParsedKey>();
-/** To find that a passphrase is wrong takes as long. By passphrase and text. */
+/** Failed attempts by passphrase and file content, because rejecting a passphrase takes just as long. */
 const wrong = new Set<string>();
 
 async function decrypt(path: string, text: string, { target, asker }: KeyFileContext): Promise<ParsedKey> {
@@ -88,7 +88,7 @@ async function decrypt(path: string, text: string, { target, asker }: KeyFileCon
       hint: `Add the key to an agent first: ssh-add ${path}`,
     });
   }
-  // Another connection may have done it while the person answered.
+  // Another connection may have decrypted the key while the user was typing.
   const attempt = `${passphrase}\0${text}`;
   const key = decrypted.get(text) ?? (wrong.has(attempt) ? undefined : parseKey(text, passphrase));
   if (key !== undefined && !(key instanceof Error)) {
@@ -103,7 +103,7 @@ async function decrypt(path: string, text: string, { target, asker }: KeyFileCon
   });
 }
 
-/** ssh2's parser, which gives a list for some formats; only the first key is of use. */
+/** Wraps ssh2's parser, which returns a list for some formats. Only the first key is used. */
 export function parseKey(data: ParsedKey | Buffer | string, passphrase?: string): ParsedKey | Error {
   const parsed = ssh2.utils.parseKey(data, passphrase) as ParsedKey | ParsedKey[] | Error;
   return Array.isArray(parsed) ? parsed[0]! : parsed;

@@ -53,23 +53,26 @@ export function keyType(key: Buffer): string {
   return key.subarray(4, 4 + length).toString('latin1');
 }
 
-/** A key that is known for the bare name is good for any port of it, but a bare entry never makes another port's key "changed" (as in OpenSSH). */
+/**
+ * A key that is known for the bare name is good for any port of it, but a bare entry never makes another port's key "changed" (as in
+ * OpenSSH).
+ */
 function namesOf({ address, port }: { address: string; port: number }): string[] {
   return port === 22 ? [knownHostsName(address, 22)] : [knownHostsName(address, port), knownHostsName(address, 22)];
 }
 
 /**
- * Finds the lines that concern a host, in their order. A fleet's file has a line for every host, and not all of them are read anew for each: only those with
- * patterns or hashed names, which can be anybody's.
+ * Returns a lookup of the lines that apply to a host, in file order. A fleet's file has a line for every host, so plain names are indexed,
+ * and only lines with patterns or hashed names are tested for each host.
  */
 export function linesFor(entries: readonly KnownHost[]): (host: { address: string; port: number }) => KnownHost[] {
   const named = new Map<string, number[]>();
-  const anybodys: number[] = [];
+  const patterned: number[] = [];
   for (const [i, { hosts }] of entries.entries()) {
-    if (/[|*?!]/.test(hosts)) anybodys.push(i);
+    if (/[|*?!]/.test(hosts)) patterned.push(i);
     else for (const name of new Set(hosts.toLowerCase().split(','))) named.set(name, [...(named.get(name) ?? []), i]);
   }
-  // Each host is looked up twice, and to compare a hashed name costs a digest.
+  // Cached, because each host is looked up twice and comparing a hashed name costs an HMAC.
   const known = new Map<string, KnownHost[]>();
   return (host) => {
     const names = namesOf(host);
@@ -79,7 +82,7 @@ export function linesFor(entries: readonly KnownHost[]): (host: { address: strin
       [
         ...new Set([
           ...names.flatMap((name) => named.get(name) ?? []),
-          ...anybodys.filter((i) => names.some((name) => matchesHosts(entries[i]!.hosts, name))),
+          ...patterned.filter((i) => names.some((name) => matchesHosts(entries[i]!.hosts, name))),
         ]),
       ]
         .sort((a, b) => a - b)
@@ -89,8 +92,8 @@ export function linesFor(entries: readonly KnownHost[]): (host: { address: strin
   };
 }
 
-/** The authorities whose certificates are good for a host. */
-export function authoritiesFor(entries: readonly KnownHost[], host: { address: string; port: number }): KnownHost[] {
+/** The CAs whose certificates are trusted for a host. */
+export function casFor(entries: readonly KnownHost[], host: { address: string; port: number }): KnownHost[] {
   const marked = namesOf(host).flatMap((name) =>
     matching(
       entries.filter(({ marker }) => marker !== ''),
@@ -106,7 +109,7 @@ export function authoritiesFor(entries: readonly KnownHost[], host: { address: s
 export function verify(entries: readonly KnownHost[], host: { address: string; port: number }, presented: PresentedKey): Verdict {
   const name = knownHostsName(host.address, host.port);
   const names = namesOf(host);
-  // Keys first, names then: a fleet's file has a line for every host, and to compare a name can cost a digest.
+  // Filter by key before name: a fleet's file has a line for every host, and comparing a name can cost an HMAC.
   const same = entries.filter(({ key }) => Buffer.from(key, 'base64').equals(presented.key));
   const marked = (marker: KnownHost['marker']): KnownHost | undefined =>
     names.flatMap((one) => matching(same, one)).find((entry) => entry.marker === marker);
@@ -148,7 +151,7 @@ export function matchesHosts(hosts: string, name: string): boolean {
   return matched;
 }
 
-/** As ssh compares a name with a word of known_hosts or ssh_config. */
+/** Matches a name against one pattern of known_hosts or ssh_config, as ssh does. */
 export function matchesPattern(pattern: string, name: string): boolean {
   if (!/[*?]/.test(pattern)) return pattern === name;
   const source = [...pattern].map((c) => (c === '*' ? '.*' : c === '?' ? '.' : c.replace(/[\\^$.|+(){}[\]]/g, '\\$&'))).join('');

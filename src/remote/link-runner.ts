@@ -11,7 +11,7 @@ import { findRights, refusedError, type Rights } from './sudo.ts';
 import type { Target } from './target.ts';
 import type { Link } from './transport.ts';
 
-/** Something worth a line in the log. Holds neither script text nor input nor output. */
+/** A log entry. It never contains script text, input or output. */
 export interface RemoteLogEntry {
   host: string;
   level: 'debug' | 'warn';
@@ -30,8 +30,8 @@ const shellTimeoutMs = 60_000;
 const loginUser: Rights = { become: 'login-user', password: undefined };
 
 /**
- * The runner of an authenticated connection. Makes sure first that scripts can become root, so that everything that can be refused is
- * refused before anything is changed. Rejects with SUDO_*, LOGIN_SHELL_REFUSED, REMOTE_SESSION_REFUSED, REMOTE_CONNECTION_LOST, ABORTED.
+ * Creates the runner for an authenticated connection. It first checks that scripts can become root, so that any refusal comes before
+ * anything is changed. Rejects with SUDO_*, LOGIN_SHELL_REFUSED, REMOTE_SESSION_REFUSED, REMOTE_CONNECTION_LOST, ABORTED.
  */
 export async function createLinkRunner(link: Link, context: LinkRunnerOptions): Promise<Runner> {
   const target = link.target;
@@ -42,7 +42,7 @@ export async function createLinkRunner(link: Link, context: LinkRunnerOptions): 
 
   const settle = (outcome: ShellOutcome, rights: Rights): RunResult => {
     if (outcome.kind === 'done') return outcome.result;
-    // An exit status may overtake output: what is missing of that has gone with the connection, if that is gone.
+    // The exit status may arrive before the last output. If the connection is gone, that explains the missing output.
     if (outcome.kind === 'cut') throw link.lost() ?? outputLost(target, outcome.code);
     const { code, text } = outcome;
     throw (text === '' ? link.lost() : undefined) ?? refusedError(target, { code, text, sudo: rights.become.startsWith('sudo') });
@@ -68,14 +68,14 @@ export async function createLinkRunner(link: Link, context: LinkRunnerOptions): 
   };
 
   const greet = async (rights: Rights): Promise<void> => {
-    // A password that has waited for its turn is not sent after an interrupt.
+    // A queued password is not sent after an interrupt.
     if (context.signal?.aborted === true) throw aborted(host);
-    // With a password the input must end after it, or sudo would wait for a better one.
+    // The input must end after the password, or sudo would wait for another attempt when it is wrong.
     if (rights.password !== undefined) await cameUp(await shells.greeting(rights), rights);
     await cameUp(await shells.keepReserve(rights), rights);
   };
 
-  /** Ends the script's process group; tells whether the host confirmed it in time. */
+  /** Terminates the script's process group, and returns whether the host confirmed it in time. */
   const endGroup = async (shell: RemoteShell, rights: Rights): Promise<boolean> => {
     const group = shell.started()?.group ?? 0;
     if (group <= 1) return false;
@@ -91,7 +91,7 @@ export async function createLinkRunner(link: Link, context: LinkRunnerOptions): 
 
   const run = async (script: string, rights: Rights, options: RunOptions): Promise<RunResult> => {
     const interrupted = interruption(host, options.signal);
-    // It may fail before the script has come so far as to read it; that is noticed then.
+    // The stream may fail before the script reads it. The error is handled when it is read.
     if (options.stdin instanceof Readable) options.stdin.on('error', () => {});
     try {
       const taking = shells.take(rights);
@@ -102,7 +102,7 @@ export async function createLinkRunner(link: Link, context: LinkRunnerOptions): 
       stats.roundTrips++;
       shell.send(script, options);
       const outcome = await untilGivenUp(shell, rights, { ...limitsOf(options), interrupted: interrupted.fired });
-      // A shell in reserve may have been ended by the host meanwhile; nothing was run, so another one can be tried.
+      // The host may have closed the spare shell in the meantime. Nothing ran, so retry with another.
       if (outcome.kind === 'refused' && reserve && !(options.stdin instanceof Readable)) return await run(script, rights, options);
       return settle(outcome, rights);
     } finally {
@@ -154,7 +154,7 @@ export async function createLinkRunner(link: Link, context: LinkRunnerOptions): 
       openSession(async (stdin) => {
         const { shell, another } = await shells.takeLasting(rights);
         stats.roundTrips++;
-        // Asked for meanwhile, and known before anybody hears of this one.
+        // Hold back output until the concurrent check for a second session has succeeded.
         const onLine = (line: string): void =>
           void another.then(
             () => options.onLine?.(line),
@@ -211,14 +211,14 @@ const limitsOf = ({ timeoutMs, silentMs }: RunOptions): Limits => ({
 interface Limit {
   ms: number;
   since(): number;
-  /** What it means that it is reached. */
+  /** The message for when the limit is reached. */
   what: string;
 }
 
 interface Exceeded {
   /** Rejects with REMOTE_TIMEOUT when the first of the limits is reached, and never resolves; never unhandled. */
   reached: Promise<never>;
-  /** The same error with what became of the script; any other as it is. */
+  /** Appends the state of the script's processes to the timeout error. Other errors are returned unchanged. */
   explain(error: unknown, rest: string): unknown;
   forget(): void;
 }
@@ -229,7 +229,7 @@ function limitReached(host: string, limits: readonly Limit[]): Exceeded {
   const reached = new Promise<never>((_, reject) => {
     const arm = (limit: Limit): void => {
       const left = limit.ms - (performance.now() - limit.since());
-      // A longer time than a timer can hold (24 days) would fire at once.
+      // A delay longer than a timer's maximum (24 days) would fire immediately.
       if (left >= 2 ** 31) return;
       if (left > 0)
         return void timers.set(
@@ -260,7 +260,7 @@ function givenUp(host: string, message: string): SlipwayError {
 interface Interruption {
   /** Rejects with ABORTED when the signal fires; never unhandled. */
   readonly fired: Promise<never>;
-  /** Forgets the signal: it may live as long as the program. */
+  /** Removes the listener, because the signal may live as long as the process. */
   forget(): void;
 }
 

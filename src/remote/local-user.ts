@@ -1,6 +1,6 @@
 import { userInfo } from 'node:os';
 
-/** Who runs this program. One whom passwd does not have (`docker run --user`) is called by number. */
+/** The user running this process. A user with no passwd entry (`docker run --user`) is named by uid. */
 export function localUser(): { uid: number; username: string } {
   try {
     return userInfo();

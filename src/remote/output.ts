@@ -2,12 +2,12 @@ import { StringDecoder } from 'node:string_decoder';
 
 export type OutputLimit = Readonly<Record<'bytes' | 'lines', number>>;
 
-/** What a script may print, standard output and standard error together, where it does not go to a stream of the caller. */
+/** The limit on a script's standard output and standard error together. Output piped to a caller's stream does not count. */
 export const outputLimit: OutputLimit = { bytes: 8 << 20, lines: 100_000 };
 
 export interface OutputBudget {
   limit: OutputLimit;
-  /** Whether the chunk may still be kept. From the first that may not, none may. */
+  /** Whether the chunk is within the limit. After the first chunk that is not, none is. */
   allows(chunk: Buffer): boolean;
 }
 
@@ -29,7 +29,7 @@ function countLines(chunk: Buffer): number {
 }
 
 export interface TextCollector {
-  /** Gives back the text of the chunk, characters kept whole over chunk boundaries. */
+  /** Returns the decoded text of the chunk. Characters split across chunks are kept whole. */
   push(chunk: Buffer): string;
   flush(): string;
   end(): string;
@@ -45,7 +45,7 @@ export function textCollector(): TextCollector {
   return { push: (chunk) => keep(decoder.write(chunk)), flush: () => keep(decoder.end()), end: () => parts.join('') + decoder.end() };
 }
 
-/** Calls `onLine` with each line, without its line end, in a time that grows with the text and not with the lines' lengths. */
+/** Calls `onLine` with each line, without its newline. Takes linear time, however long the lines are. */
 export function lineSplitter(onLine: (line: string) => void): { push(part: string): void; end(): void } {
   let begun: string[] = [];
   const finish = (): void => {
@@ -68,13 +68,13 @@ export function lineSplitter(onLine: (line: string) => void): { push(part: strin
   };
 }
 
-/** The last characters of a text that may be endless: at least `length` of them, where there were so many. */
+/** Keeps the tail of an unbounded text: at least the last `length` characters. */
 export function tailOf(length: number): { push(text: string): void; text(): string } {
   let kept = '';
   return {
     push(text) {
       kept += text;
-      // Seldom, so that each character is copied a few times and not once for every piece.
+      // Trim rarely, so that each character is copied a few times instead of once per chunk.
       if (kept.length > 2 * length) kept = kept.slice(-length);
     },
     text: () => kept,

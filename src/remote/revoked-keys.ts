@@ -3,7 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { keyType } from './known-hosts.ts';
 
-/** Whether a file for RevokedHostKeys has one of these keys: it is a list of public keys, or a KRL, which ssh-keygen reads. Throws where it cannot be read. */
+/**
+ * Whether a RevokedHostKeys file contains one of these keys. The file is a list of public keys, or a KRL, which is checked with ssh-keygen.
+ * Throws if it cannot be read.
+ */
 export async function hasRevoked(file: string, keys: readonly Buffer[]): Promise<boolean> {
   const data = await readFile(file);
   const wanted = keys.map((key) => key.toString('base64'));

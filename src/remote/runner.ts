@@ -3,20 +3,20 @@ import type { Shell } from '../base/quote.ts';
 
 export interface RunOptions {
   /**
-   * What the script reads on its standard input: never part of any command line. A generator is asked for a piece when the one before it is needed no more, so
-   * that all of them may lie in the same memory. Default: empty.
+   * The script's standard input; it never appears on a command line. A generator's next chunk is requested only when the previous one is no
+   * longer needed, so it may reuse one buffer. Default: empty.
    */
   stdin?: Buffer | string | Readable | Generator<Buffer> | undefined;
-  /** Milliseconds until the script is given up with REMOTE_TIMEOUT. Default: 60_000 where `silentMs` is not given, else none. */
+  /** Milliseconds until the script is aborted with REMOTE_TIMEOUT. Default: 60_000, or none if `silentMs` is given. */
   timeoutMs?: number | undefined;
-  /** Milliseconds without a byte in either direction until the script is given up with REMOTE_TIMEOUT: what is slow is not stuck. Default: none. */
+  /** Idle timeout: milliseconds without a byte in either direction until REMOTE_TIMEOUT, for scripts that may be slow. Default: none. */
   silentMs?: number | undefined;
   signal?: AbortSignal | undefined;
-  /** Where standard output goes instead of into the result, byte for byte; it is not ended. For what is too large for memory. */
+  /** Receives standard output unchanged, instead of the result, for output too large for memory. The stream is not ended. */
   stdout?: Writable | undefined;
   /** Called with every complete line of standard output, without its line end, as it arrives. */
   onLine?: ((line: string) => void) | undefined;
-  /** How many times it may print what output.ts allows. Default: 1. */
+  /** A multiplier for the output limit in output.ts. Default: 1. */
   outputTimes?: number | undefined;
   /** Run as the login user instead of root. Default false. */
   asLoginUser?: boolean | undefined;
@@ -29,17 +29,17 @@ export interface RunResult {
   stderr: string;
 }
 
-/** A script that stays open for a conversation, e.g. the holder of a lock. */
+/** A long-running interactive script, e.g. the holder of a lock. */
 export interface Session {
   /** Sends one line to the script's standard input. */
   writeLine(line: string): void;
   /** Closes its standard input. */
   end(): void;
-  /** Resolves when the script ends; rejects (REMOTE_CONNECTION_LOST) when the connection goes first. Never unhandled. */
+  /** Resolves when the script ends; rejects (REMOTE_CONNECTION_LOST) if the connection is lost first. Never an unhandled rejection. */
   readonly done: Promise<RunResult>;
 }
 
-/** What went over a connection since login; the bench prints it. */
+/** Traffic on a connection since login. The benchmark prints it. */
 export interface RunnerStats {
   roundTrips: number;
   bytesSent: number;

@@ -5,19 +5,19 @@ import { tailOf } from './output.ts';
 
 export const REMOTE_PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
-/** Exit code of the preamble when the script did not arrive whole; never seen by callers as a script's own code. */
+/** Exit code of the preamble when the script arrived incomplete. Callers never see it as a script's own code. */
 export const NOT_RUN = 97;
 
 export type Become =
-  | 'login-user' // as whoever logged in
+  | 'login-user' // stay the login user
   | 'root' // the login user is root already
   | 'sudo' // sudo without a password
   | 'sudo-password'; // the first line on standard input is the password
 
-/** Every line of it ends a command: joined, they are one line. */
+/** Every line of the preamble is a complete command, so they can be joined into one line. */
 const preamble = scriptOf('remote/preamble', { NOT_RUN }).trimEnd().replaceAll('\n', '; ');
 
-/** Says that it runs, and ends: whether we may become root at all is asked with it, because it needs no input. */
+/** Prints the markers and exits. It needs no input, so it is used to test whether the user can become root. */
 const greeting = ['echo "$1 $$ 0"', 'echo "$1" >&2', 'echo "$1"'].join('; ');
 
 /** A marker that no output contains by chance. */
@@ -25,31 +25,32 @@ export function newMarker(): string {
   return `slipway-${randomBytes(12).toString('hex')}`;
 }
 
-/** The command line for one script. Everything in it is fixed but the marker: it may be seen in `ps` by anybody on the host. */
+/** The command line for one script. Only the marker varies, because any user on the host can see the command line in `ps`. */
 export function commandLine(become: Become, marker: string): string {
   return shellCommand(become, marker, preamble);
 }
 
-/** The command line that only finds out whether the shell can be reached that way; it takes no script. */
+/** The command line that only tests whether a shell can be started with these privileges. It takes no script. */
 export function greetingCommandLine(become: Become, marker: string): string {
   return shellCommand(become, marker, greeting);
 }
 
 /**
- * What scripts call is mostly written in Go and ends at once; a tenth of such a call or more is spent collecting garbage that its end would free. The
- * limit keeps one that reads much from taking five times as much.
+ * Scripts mostly call short-lived Go programs, which spend a tenth or more of their time on needless garbage collection. The memory limit
+ * stops a program that reads a lot of data from using five times that amount.
  *
  * @see https://go.dev/doc/gc-guide
  */
 const BRIEF_GO = ['GOGC=400', 'GOMEMLIMIT=1GiB'];
 
-/** Root's own preferences may have `kubectl delete` ask first: without an answer it deletes nothing, and succeeds. */
+/** Root's kuberc may make `kubectl delete` ask for confirmation. Without an answer it would delete nothing and still succeed. */
 const PLAIN_KUBECTL = 'KUBERC=off';
 
 function shellCommand(become: Become, marker: string, program: string): string {
   const user = become === 'login-user' ? ['HOME="$HOME"'] : ['HOME=/root', 'USER=root', 'LOGNAME=root'];
   const clean = ['env', '-i', `PATH=${REMOTE_PATH}`, 'LC_ALL=C', ...BRIEF_GO, PLAIN_KUBECTL, ...user];
-  // No -S: some versions of the env(1) written in Rust take it for their own, wherever it stands. No -p '': sudo's prompt goes to standard error before our marker, and some implementations of sudo do not know the option.
+  // No -S: some versions of the Rust env(1) parse it as their own option in any position. No -p '': sudo's prompt goes to standard error
+  // before the marker anyway, and some implementations of sudo lack the option.
   const sudo = { 'login-user': [], root: [], sudo: ['sudo', '-n'], 'sudo-password': ['sudo', '-k', '--stdin'] }[become];
   const outer = sudo.length === 0 ? [] : ['env', '-i', `PATH=${REMOTE_PATH}`, 'LC_ALL=C', ...sudo];
   // sudo resets the environment and PAM may add to it (/etc/environment), so it is cleaned on the inner side too.
@@ -65,18 +66,18 @@ export function scriptInput(script: string, marker: string): Buffer {
 
 export interface Started {
   pid: number;
-  /** Process group, to be ended when the script is given up. */
+  /** The process group to terminate when the script is aborted. */
   group: number;
 }
 
-/** Passes on a stream up to the end mark. Whole lines are never held back. */
+/** Passes a stream through up to the end marker. Complete lines are never held back. */
 export interface OutputEnd {
   push(chunk: Buffer): Buffer;
   /** Whether the mark has been seen. */
   seen(): boolean;
 }
 
-/** The mark holds the shell's process id, so that it is not on any command line, which a script may print. */
+/** The end marker includes the shell's process id, so that it differs from the marker on the command line, which a script may print. */
 export function outputEnd(marker: string, pid: number): OutputEnd {
   const mark = Buffer.from(`${marker}.${pid}`);
   let held: Buffer = Buffer.alloc(0);
@@ -101,11 +102,11 @@ export function outputEnd(marker: string, pid: number): OutputEnd {
 
 export interface MarkedOutput {
   push(chunk: Buffer): void;
-  /** What came before the marker: noise of the login shell, sudo's lecture and complaints. */
+  /** The output before the marker: login shell noise, and sudo's lecture and errors. */
   noise(): string;
 }
 
-/** Characters of the noise that are kept, and of a line that may yet have the marker. */
+/** How many characters are kept of the noise, and of an incomplete line that may still contain the marker. */
 const longestNoise = 4096;
 
 /** Splits a stream at its `count` marker lines: `onMarker` gets each marker line's remainder, `onData` everything after the last one. */
@@ -115,7 +116,7 @@ export function markedOutput(
   handlers: { onMarker: (rest: string) => void; onData: (chunk: Buffer) => void },
 ): MarkedOutput {
   let left = count;
-  /** Of the last line, which has not ended yet. */
+  /** The chunks of the last, incomplete line. */
   let pending: Buffer[] = [];
   let size = 0;
   const noise = tailOf(longestNoise);

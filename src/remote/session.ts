@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import type { RunResult, Session } from './runner.ts';
 
-/** A script whose input stays open for a conversation: `work` runs it with the stream that the lines are written to. */
+/** Opens an interactive script. `work` runs it, with the stream that the session's lines are written to as its input. */
 export function openSession(work: (stdin: PassThrough) => Promise<RunResult>): Session {
   const input = new PassThrough();
   input.on('error', () => {});

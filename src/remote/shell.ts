@@ -19,12 +19,12 @@ export interface ShellOptions {
 
 export type ShellOutcome =
   | { kind: 'done'; result: RunResult }
-  /** The shell ended before it came to the script: sudo, the login shell or the host refused. Nothing was run. */
+  /** The shell exited before it reached the script, because sudo, the login shell or the host refused. Nothing was run. */
   | { kind: 'refused'; code: number; text: string }
   /** The script ended with this code, but the end of its output is missing. */
   | { kind: 'cut'; code: number };
 
-/** A shell on the other side that waits for its one script. */
+/** A remote shell that waits for a single script. */
 export interface RemoteShell {
   /** Whether the shell has come up: false when it ended first (see `outcome` for why). */
   readonly ready: Promise<boolean>;
@@ -35,14 +35,14 @@ export interface RemoteShell {
   /** Rejects with REMOTE_CONNECTION_LOST only. Never unhandled. */
   readonly outcome: Promise<ShellOutcome>;
   /**
-   * Rejects when the payload cannot be read on this side, or its output cannot be used: the script must be ended, or it takes half of the
-   * payload for all. Never resolves, never unhandled.
+   * Rejects when the input cannot be read locally or the output cannot be handled. The caller must then terminate the script, or it would
+   * treat partial input as complete. Never resolves, and is never an unhandled rejection.
    */
   readonly failedHere: Promise<never>;
   started(): Started | undefined;
-  /** When a byte went or came last, on the clock of performance.now(). */
+  /** When a byte was last sent or received, as a performance.now() time. */
   lastActive(): number;
-  /** Gives the channel up without waiting for the other side. */
+  /** Closes the channel without waiting for the host. */
   abandon(): void;
 }
 
@@ -50,9 +50,9 @@ export interface RemoteShell {
 const lingerMs = {
   /** Standard error may come a little after the end of standard output. */
   complete: 200,
-  /** The script was not run, or was killed: no end will come. */
+  /** The script was not run, or was killed, so no end marker will come. */
   endless: 2_000,
-  /** The end may wait behind a full window (RFC 4254, 5.2) on a line that stands still. Longer than keepalives let a connection be silent. */
+  /** The end marker may be stuck behind a full window (RFC 4254, 5.2) on a stalled link. This is longer than the keepalive timeout. */
   cut: 45_000,
 };
 
@@ -72,7 +72,7 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
   void closed.fired.then(refused.fire);
 
   let end: OutputEnd | undefined;
-  /** What a caller's function throws must not reach ssh2, where it would end the connection. */
+  /** An exception from a caller's callback must not reach ssh2, where it would close the connection. */
   const guarded = (work: () => void): void => {
     try {
       work();
@@ -82,7 +82,7 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
   };
   const text = { stdout: textCollector(), stderr: textCollector() };
   let budget = outputBudget();
-  /** What is too much is read, for the connection serves others, and thrown away. */
+  /** Excess output is still read, because the connection is shared, and is discarded. */
   const affordable = (chunk: Buffer): boolean => budget.allows(chunk) || (failHere(tooMuchOutput(host, budget.limit)), false);
   const stdout = markedOutput(marker, 2, {
     onMarker: (rest) => {
@@ -110,10 +110,10 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
   channel.stderr.on('data', (chunk: Buffer) => {
     received(chunk);
     stderr.push(chunk);
-    // sudo asks for the password again: the end of its input makes it give up.
+    // sudo is asking for the password again. Closing its input makes it give up.
     if (password !== undefined && started === undefined && /try again/i.test(stderr.noise())) refused.fire();
   });
-  // A script may end without reading all of its input: writing on is then no error.
+  // A script may exit without reading all of its input, so write errors are ignored.
   channel.on('error', () => {});
   channel.stderr.on('error', () => {});
 
@@ -121,7 +121,7 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
   const output = (exitCode: number): keyof typeof lingerMs =>
     end?.seen() === true ? 'complete' : running && exitCode < 128 ? 'cut' : 'endless';
   let lingering: NodeJS.Timeout | undefined;
-  /** A background process may hold the streams open for ever: once the script has ended, they are closed when nothing more comes. */
+  /** A background process may hold the streams open forever, so after the script exits they are closed once they go quiet. */
   const linger = (): void => {
     clearTimeout(lingering);
     if (code !== undefined) lingering = setTimeout(() => (channel.isPaused() ? linger() : channel.close()), lingerMs[output(code)]);
@@ -135,7 +135,7 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
     channel.on('close', () => {
       clearTimeout(lingering);
       closed.fire();
-      // Without an exit status nobody knows what became of the command: never a success.
+      // Without an exit status the outcome is unknown, and must not count as success.
       if (code === undefined) return reject(lost());
       if (!running) return resolve({ kind: 'refused', code, text: `${stdout.noise()}${stderr.noise()}${text.stderr.end()}`.trim() });
       if (output(code) === 'cut') return resolve({ kind: 'cut', code });
@@ -148,17 +148,17 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
   async function* inputChunks(): AsyncGenerator<Buffer> {
     if (password !== undefined) {
       yield Buffer.from(`${password}\n`);
-      // What follows is not for sudo: if it refuses the password it would take the next lines for further attempts.
+      // Wait until sudo accepts the password. If it refuses, it would read the following lines as further attempts.
       if (empty || !(await firstOf(ready, refused))) return;
     }
     if (!(await firstOf(jobGiven, refused)) || job === undefined) return;
     yield scriptInput(job.script, marker);
     if (job.stdin === undefined) return;
-    // The tool that reads the script may read ahead (busybox does): the payload must not be there yet.
+    // The tool that reads the script may read ahead (busybox does), so the payload is sent only after the script has started.
     if (!(await firstOf(begun, closed))) return;
     for await (const chunk of chunksOf(job.stdin)) yield Buffer.isBuffer(chunk) ? chunk : Buffer.from(chunk);
   }
-  /** Ends the wait for a chunk: that ssh2 will never take it, it does not tell. */
+  /** Cancels the wait for a pending write, because ssh2 does not call back when it will never send the chunk. */
   let stopWaiting = (): void => {};
   let isClosed = false;
   /** Takes the next chunk only after ssh2 has sent the previous one, because a generator may reuse its buffer. */
@@ -228,7 +228,7 @@ export function remoteShell(channel: Channel, { host, marker, password, stats, l
     started: () => started,
     lastActive: () => active,
     abandon() {
-      // What is not read any more would keep the channel from being closed.
+      // Unread data would keep the channel from closing.
       useOutput = endOutput = () => {};
       channel.resume();
       channel.close();

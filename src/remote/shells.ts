@@ -8,16 +8,16 @@ import { createSlots } from './slots.ts';
 import type { Rights } from './sudo.ts';
 import type { Link } from './transport.ts';
 
-/** sshd allows 10 sessions on a connection (MaxSessions): one is the shell in reserve, some are left for ending scripts that are given up. */
+/** sshd allows 10 sessions per connection (MaxSessions). One is the spare shell, and some are kept for terminating aborted scripts. */
 const maxScripts = 6;
 
-/** Milliseconds: sshd counts a session a moment longer than the client hears of it. */
+/** Milliseconds to wait for a free session: sshd still counts a session briefly after the client sees it close. */
 const freeingMs = 2_000;
 const pollMs = 50;
 
 export interface TakenShell {
   shell: RemoteShell;
-  /** It was opened before it was asked for: should the host have ended it meanwhile, another one can be taken. */
+  /** It was the spare shell, opened in advance. If the host has closed it since, the caller can take another. */
   reserve: boolean;
 }
 
@@ -25,27 +25,30 @@ export interface TakenShell {
 export interface Shells {
   /** A shell for one script; waits while too many are in use. Rejects with REMOTE_CONNECTION_LOST, REMOTE_SESSION_REFUSED. */
   take(rights: Rights): Promise<TakenShell>;
-  /** A shell for as long as the run lasts. `another` rejects (REMOTE_SESSION_REFUSED) when the server allows none beside it: nothing could be run. */
+  /**
+   * A shell for the rest of the run. `another` rejects (REMOTE_SESSION_REFUSED) when the server allows no second session, because no script
+   * could then run.
+   */
   takeLasting(rights: Rights): Promise<{ shell: RemoteShell; another: Promise<void> }>;
-  /** A shell at once, whatever the number in use. */
+  /** Opens a shell immediately, regardless of the limit. */
   extra(rights: Rights): Promise<RemoteShell>;
   /** Runs the command that needs no input beyond a password. */
   greeting(rights: Rights): Promise<RemoteShell>;
-  /** Opens a shell with these rights, and from now on keeps one like it in reserve. */
+  /** Opens a shell with these rights, and from now on keeps one such shell as a spare. */
   keepReserve(rights: Rights): Promise<RemoteShell>;
 }
 
 /**
- * A login shell may take its time (a long ~/.bashrc, PAM, sudo asking a directory service), and a channel costs two round trips before
- * the first byte of a script. So one shell always waits in reserve: a script then costs one round trip.
+ * A login shell can be slow (a long ~/.bashrc, PAM, sudo querying a directory service), and opening a channel costs two round trips. One
+ * spare shell is therefore always kept open, so that a script costs one round trip.
  */
 export function createShells(link: Link, stats: RunnerStats): Shells {
   const host = link.target.name;
   const slots = createSlots(maxScripts);
-  /** How many of those in use nobody can wait for. */
+  /** How many of the shells in use are long-lived, so that waiting will not free them. */
   let lasting = 0;
   let reserve: Promise<RemoteShell | undefined> | undefined;
-  /** The rights to keep a reserve for; undefined: none is kept. */
+  /** The rights of the spare shell; undefined when no spare is kept. */
   let reserveFor: Rights | undefined;
 
   const lost = (): SlipwayError => (link.lost() === undefined ? sessionClosed(host) : connectionLost(host));
@@ -53,7 +56,7 @@ export function createShells(link: Link, stats: RunnerStats): Shells {
     const marker = newMarker();
     return link.exec(command(marker), (channel) => remoteShell(channel, { host, marker, password: rights.password, stats, lost }));
   };
-  /** For shells that must come up: whatever fails is an error of ours. */
+  /** For shells that must open: converts any failure to a SlipwayError. */
   const certain = async (opening: Promise<RemoteShell>): Promise<RemoteShell> => {
     try {
       return await opening;
@@ -73,7 +76,7 @@ export function createShells(link: Link, stats: RunnerStats): Shells {
     });
   };
 
-  /** Gives out what is in reserve, or on its way to be, and opens the next. */
+  /** Returns the spare shell, which may still be opening, and opens the next one. */
   const fromReserve = async (rights: Rights): Promise<RemoteShell | undefined> => {
     if (rights !== reserveFor) return undefined;
     const waiting = reserve;
@@ -87,7 +90,7 @@ export function createShells(link: Link, stats: RunnerStats): Shells {
     return waiting;
   };
 
-  /** The reserve may hold the only session that the server allows. Tells whether there was one to give up. */
+  /** Closes the spare shell, which may hold the only session that the server allows. Returns whether there was one. */
   const giveUpReserve = async (): Promise<boolean> => {
     const shell = await reserve;
     reserveFor = reserve = undefined;
@@ -97,7 +100,7 @@ export function createShells(link: Link, stats: RunnerStats): Shells {
   };
 
   const take = async (rights: Rights): Promise<TakenShell> => {
-    // Not by the clock: between two attempts it may wait long for a place.
+    // Count pauses instead of elapsed time, because the wait for a slot between attempts can be long.
     let pausedMs = 0;
     for (;;) {
       const release = await slots.take();
@@ -123,7 +126,7 @@ export function createShells(link: Link, stats: RunnerStats): Shells {
     }
   };
 
-  /** Whether there will be a shell for the next script: one waits, or is in use for a while, or can be opened. */
+  /** Whether the next script will get a shell: there is a spare, a short-lived one is in use, or a new one can be opened. */
   const hasAnother = async (rights: Rights): Promise<boolean> => {
     for (const deadline = performance.now() + freeingMs; ; await delay(pollMs)) {
       if ((await reserve) !== undefined || slots.inUse() > lasting) return true;
@@ -146,7 +149,7 @@ export function createShells(link: Link, stats: RunnerStats): Shells {
       shell.outcome.then(back, back);
       const another = hasAnother(rights).then((has) => {
         if (!has) throw link.lost() ?? tooFewSessions(host, slots.inUse());
-        // A refusal of a moment may have lowered the limit to what those hold that nobody can wait for.
+        // A temporary refusal may have lowered the limit to the number of long-lived shells.
         slots.allow(lasting + 1);
       });
       return { shell, another };
@@ -166,7 +169,7 @@ export function createShells(link: Link, stats: RunnerStats): Shells {
   };
 }
 
-/** Only bytes to or from the script keep its session open: keepalives do not, and its input has ended by then. */
+/** Only data to or from the script keeps its session open. Keepalives do not, and the script's input has ended by then. */
 function sessionClosed(host: string): SlipwayError {
   return remoteError(host, 'REMOTE_CONNECTION_LOST', {
     message: `sshd on ${host} closed a session before its script had ended`,

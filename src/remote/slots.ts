@@ -1,11 +1,11 @@
-/** Hands out a limited number of places, first come, first served. */
+/** A semaphore: hands out a limited number of slots, first come, first served. */
 export interface Slots {
-  /** Resolves with the function that gives the place back. */
+  /** Resolves with the function that releases the slot. */
   take(): Promise<() => void>;
   inUse(): number;
-  /** Lowers the limit when the other side turns out to allow less. At least one place remains. */
+  /** Lowers the limit when the server turns out to allow fewer. At least one slot remains. */
   limitTo(count: number): void;
-  /** Raises it again when the other side turns out to allow so many after all. */
+  /** Raises the limit when the server turns out to allow this many after all. */
   allow(count: number): void;
 }
 

@@ -2,12 +2,13 @@ import { readFile } from 'node:fs/promises';
 import { matchesPattern } from './known-hosts.ts';
 
 /**
- * Tells the addresses that ssh's files may say something of which they do not say of all. Takes what `ssh -v` prints, which names the files. Undefined: no file
- * was named, one cannot be read, or it depends on more than names (Match, tokens for the host, canonical names).
+ * Returns a test for whether ssh's configuration may have host-specific settings for an address. Takes the output of `ssh -v`, which names
+ * the configuration files. Returns undefined if no file was named, one cannot be read, or the settings depend on more than Host patterns
+ * (Match, host tokens, canonical names).
  */
-export async function particularHosts(printed: string): Promise<((address: string) => boolean) | undefined> {
+export async function hostSpecificMatcher(printed: string): Promise<((address: string) => boolean) | undefined> {
   const files = [...printed.matchAll(/^debug1: Reading configuration data (.+?)\r?$/gm)].map(([, file]) => file!);
-  // ssh names what a pattern of Include has matched, directories too.
+  // ssh names everything that an Include pattern matched, including directories.
   const texts = await Promise.all([...new Set(files)].map((file) => readFile(file, 'utf8').catch(() => undefined)));
   if (texts.includes(undefined)) return undefined;
   const lines = texts.flatMap((text) =>

@@ -4,12 +4,12 @@ import { homedir, hostname } from 'node:os';
 import { join } from 'node:path';
 import pLimit from 'p-limit';
 import { SlipwayError } from '../base/errors.ts';
-import { configuredAlgorithms, usualAlgorithms, type Algorithms } from './algorithms.ts';
+import { configuredAlgorithms, defaultAlgorithms, type Algorithms } from './algorithms.ts';
 import { localUser } from './local-user.ts';
-import { particularHosts } from './ssh-config-files.ts';
-import { offersUsualKeys, type HostKeyPolicy, type Target } from './target.ts';
+import { hostSpecificMatcher } from './ssh-config-files.ts';
+import { offersDefaultKeys, type HostKeyPolicy, type Target } from './target.ts';
 
-/** What the cluster file says about reaching a host; everything left out comes from ssh_config, then from OpenSSH's defaults. */
+/** A host's connection settings from the cluster file. Omitted ones come from ssh_config, then from OpenSSH's defaults. */
 export interface TargetFields {
   /** The name used in messages. Default: the address. */
   name?: string | undefined;
@@ -30,11 +30,11 @@ export interface TargetFields {
 export interface ResolveOptions {
   /** Another file than ~/.ssh/config. */
   configFile?: string | undefined;
-  /** Good for all targets that are resolved together: ssh is asked once for those of which its files say nothing in particular. */
+  /** A cache for targets that are resolved together: ssh runs only once for all hosts that have no host-specific settings. */
   shared?: SharedSettings | undefined;
 }
 
-/** By the flags of ssh. */
+/** Keyed by the flags passed to ssh. */
 export type SharedSettings = Map<string, Promise<((address: string) => Settings | undefined) | undefined>>;
 
 /** Lines of `keyword value`, keywords in lower case, some several times. */
@@ -44,11 +44,13 @@ type Settings = ReadonlyMap<string, readonly string[]>;
 const longestChain = 8;
 
 /**
- * The target with explicit field over ssh_config over OpenSSH's default. Of ssh_config these count: HostName, User, Port, IdentityFile,
- * IdentityAgent, IdentitiesOnly, PubkeyAuthentication, PreferredAuthentications (whether it has publickey),
- * ProxyJump, HostKeyAlias, UserKnownHostsFile, GlobalKnownHostsFile, RevokedHostKeys, ConnectTimeout, KexAlgorithms, Ciphers, MACs,
- * HostKeyAlgorithms, as `ssh -G` prints them; without ssh only the defaults.
- * Throws SSH_CONFIG_INVALID, SSH_CONFIG_UNSUPPORTED (ProxyCommand, no algorithm that is known here), ADDRESS_INVALID.
+ * Resolves a target: explicit fields override ssh_config, which overrides OpenSSH's defaults. Without ssh, only the defaults apply.
+ *
+ * These settings are read from `ssh -G`: HostName, User, Port, IdentityFile, IdentityAgent, IdentitiesOnly, PubkeyAuthentication,
+ * PreferredAuthentications (whether it has publickey), ProxyJump, HostKeyAlias, UserKnownHostsFile, GlobalKnownHostsFile, RevokedHostKeys,
+ * ConnectTimeout, KexAlgorithms, Ciphers, MACs, HostKeyAlgorithms.
+ *
+ * Throws SSH_CONFIG_INVALID, SSH_CONFIG_UNSUPPORTED (ProxyCommand, no supported algorithm), ADDRESS_INVALID.
  */
 export async function resolveTarget(fields: TargetFields, options: ResolveOptions = {}): Promise<Target> {
   return resolve(fields, options, 0);
@@ -119,7 +121,7 @@ async function resolve(fields: TargetFields, options: ResolveOptions, depth: num
   };
 }
 
-/** Every key that is refused counts against MaxAuthTries: who has many turns them off for hosts that want a password. */
+/** Every refused key counts against MaxAuthTries, so users with many keys turn them off for hosts that need a password. */
 function wantsKeys(setting: (key: string) => string | undefined): boolean {
   const isOff = ['no', 'false'].includes(setting('pubkeyauthentication') ?? 'yes');
   return !isOff && (setting('preferredauthentications')?.split(',').includes('publickey') ?? true);
@@ -127,16 +129,16 @@ function wantsKeys(setting: (key: string) => string | undefined): boolean {
 
 let builtIn: Promise<Settings> | undefined;
 
-/** What ssh says without any configuration. */
+/** The settings of ssh without any configuration. */
 function builtInSettings(fields: TargetFields): Promise<Settings> {
   return (builtIn ??= settingsOf({ ...fields, address: 'localhost' }, { configFile: '/dev/null' }));
 }
 
-/** `ssh -G` lists the usual files where none is configured; those are tried silently, and of configured ones some must exist. */
+/** `ssh -G` lists the default key files when none is configured. Those are tried silently, but of configured files some must exist. */
 function configuredKeys(config: Settings, defaults: Settings, path: (text: string) => string): string[] {
   const filesOf = (settings: Settings): string[] => (settings.get('identityfile') ?? []).map(path);
   const [files, usual] = [filesOf(config), filesOf(defaults)];
-  // `Host *` often names one of them in a file that is copied to every machine, also to those without that key.
+  // `Host *` often names a default key in a file that is copied to every machine, including those without that key.
   const isAbsent = (file: string): boolean => usual.includes(file) && !existsSync(file) && !existsSync(`${file}.pub`);
   return files.join('\n') === usual.join('\n') || files.every(isAbsent) ? [] : files;
 }
@@ -147,13 +149,13 @@ function algorithmsOf(fields: TargetFields, setting: (key: string) => string | u
   if (useless !== undefined) {
     throw configError('SSH_CONFIG_UNSUPPORTED', fields, {
       message: `ssh_config sets ${useless.setting} for ${fields.address} to ${useless.value}, none of which Slipway supports`,
-      hint: `Add a supported one for this host, such as ${usualAlgorithms[useless.list].slice(0, 3).join(', ')}.`,
+      hint: `Add a supported one for this host, such as ${defaultAlgorithms[useless.list].slice(0, 3).join(', ')}.`,
     });
   }
   return Object.fromEntries(lists.map(({ list, names }) => [list, names]));
 }
 
-/** Each jump host has its own settings in ssh_config; the key and the known_hosts file of the cluster file are good for it too. */
+/** Each jump host has its own settings in ssh_config. The cluster file's key and known_hosts file also apply to it. */
 async function resolveJumps(
   jumps: readonly string[],
   fields: TargetFields,
@@ -176,7 +178,7 @@ async function resolveJumps(
     const ofCluster = fields.identityFile === undefined ? [] : [expandPath(fields.identityFile, { d: homedir() })];
     // Only the first hop is reached as ssh_config says; the others are reached through the hop before them.
     if (chain.length === 0) chain.push(...hop.jump);
-    chain.push({ ...hop, identityFiles: [...new Set([...hop.identityFiles, ...ofCluster])], usualKeys: offersUsualKeys(hop), jump: [] });
+    chain.push({ ...hop, identityFiles: [...new Set([...hop.identityFiles, ...ofCluster])], usualKeys: offersDefaultKeys(hop), jump: [] });
   }
   return chain;
 }
@@ -188,7 +190,7 @@ function parseJump(text: string, fields: TargetFields): { user: string | undefin
   return { user: match[1], host: match[2] ?? match[3]!, port: match[4] === undefined ? undefined : Number(match[4]) };
 }
 
-/** `$NAME` is the variable that has the socket; without it there is no agent. */
+/** `$NAME` names the variable that holds the socket path. If it is unset, there is no agent. */
 function agentOf(value: string | undefined): string | undefined {
   const variable = /^\$(\w+)$/.exec(value ?? '')?.[1];
   return variable === undefined ? value : process.env[variable] || 'none';
@@ -216,27 +218,27 @@ async function settingsOf(fields: TargetFields, { configFile, shared }: ResolveO
 /** A name that only patterns for every host match. */
 const NOBODY = 'slipway.invalid';
 
-/** What ssh says of a host that its files do not tell from others; undefined: they may tell any. */
+/** Returns a lookup of the common settings, for hosts that have no specific ones. Undefined when any host may have specific settings. */
 async function usualSettings(
   fields: TargetFields,
   flags: readonly string[],
 ): Promise<((address: string) => Settings | undefined) | undefined> {
   // With -v it names the files that it reads.
   const { stdout, stderr } = await sshG({ ...fields, address: NOBODY }, ['-v', ...flags]);
-  const isParticular = await particularHosts(stderr);
+  const isParticular = await hostSpecificMatcher(stderr);
   if (isParticular === undefined || isParticular(NOBODY)) return undefined;
   const settings = parseConfig(stdout);
   settings.delete('hostname');
   return (address) => (isParticular(address) ? undefined : settings);
 }
 
-/** Each is a program of its own. */
+/** Limits concurrency, because each query starts a process. */
 const asking = pLimit(8);
 
 async function sshG(fields: TargetFields, flags: readonly string[]): Promise<{ stdout: string; stderr: string }> {
   const result = await asking(() => ssh(['-G', '-T', ...flags, '--', fields.address]));
   if (result.error === null) return result;
-  // No ssh on this machine, or none for a user whom passwd does not have: its settings cannot be known, and are not needed.
+  // ssh is not installed, or refuses a user with no passwd entry. Its settings are then unavailable, and the defaults are used.
   if (result.error.code === 'ENOENT' || result.stderr.includes('No user exists for uid')) return { stdout: '', stderr: '' };
   throw new SlipwayError(`ssh cannot read its configuration for ${fields.address}`, {
     code: 'SSH_CONFIG_INVALID',
@@ -247,7 +249,7 @@ async function sshG(fields: TargetFields, flags: readonly string[]): Promise<{ s
   });
 }
 
-/** Not by execa: every command waits for this, and would wait longer for that library than for ssh. */
+/** Does not use execa: every command waits for this call, and loading that library takes longer than running ssh. */
 function ssh(args: readonly string[]): Promise<{ error: ExecFileException | null; stdout: string; stderr: string }> {
   return new Promise((resolve) => {
     execFile('ssh', args, { env: process.env, timeout: 10_000, maxBuffer: Infinity }, (error, stdout, stderr) =>
@@ -286,7 +288,10 @@ function configError(code: string, fields: TargetFields, text: { message: string
   return new SlipwayError(text.message, { code, category: 'usage', where: { host: fields.name ?? fields.address }, hint: text.hint });
 }
 
-/** `ssh -G` prints a list without the quotes that it had. A space is a part of a path, as of a home directory, unless another begins behind it or a file ends before it. */
+/**
+ * Splits a list of paths, which `ssh -G` prints without quotes. A space is part of a path, as in a home directory, unless another path
+ * starts after it or the text before it names an existing file.
+ */
 function pathsIn(printed: string | undefined): string[] | undefined {
   return printed?.split(/ (?=[/~%$])/).flatMap((part) => {
     const words = part.split(' ');

@@ -1,4 +1,4 @@
-/** What ssh2 can do with this Node; it has no public way to ask. */
+/** The algorithms that ssh2 supports on this Node.js version. It has no public API for them. */
 declare module 'ssh2/lib/protocol/constants.js' {
   const constants: {
     DEFAULT_KEX: readonly string[];

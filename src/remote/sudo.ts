@@ -1,7 +1,7 @@
 import { isSlipwayError, type SlipwayError } from '../base/errors.ts';
 import type { Asker } from './asker.ts';
 import { passwordExpired, passwordWithheld, remoteError } from './errors.ts';
-import { awaitedVerdict, verdictOf } from './password-trials.ts';
+import { awaitedVerdict, verdictOf } from './password-attempts.ts';
 import type { Become } from './script.ts';
 import type { Target } from './target.ts';
 
@@ -58,9 +58,9 @@ const refusals: readonly Refusal[] = [
   },
 ];
 
-/** Says in one of our codes why the preamble did not come to run: `text` is everything that the host printed instead. */
+/** Classifies why the preamble did not run. `text` is everything that the host printed instead. */
 export function refusedError(target: Target, { code, text, sudo }: { code: number; text: string; sudo: boolean }): SlipwayError {
-  // OpenSSH lets the user in, and then runs nothing.
+  // With an expired password, OpenSSH accepts the login but runs nothing.
   if (/password change required but no tty/i.test(text)) return passwordExpired(target);
   const login = `${target.user}@${target.name}`;
   const found = sudo ? refusals.find(({ pattern }) => pattern.test(text)) : undefined;
@@ -88,8 +88,8 @@ export interface Rights {
 }
 
 /**
- * Finds out once per connection how to become root: `greet` tries the rights and throws the classified refusal. A password is asked
- * for only where sudo wants one, and sent once.
+ * Determines once per connection how to become root. `greet` tries the rights and throws the classified refusal. The user is prompted for a
+ * password only if sudo requires one, and it is tried once.
  */
 export async function findRights(target: Target, asker: Asker, greet: (rights: Rights) => Promise<void>): Promise<Rights> {
   const become = target.user === 'root' ? 'root' : target.become === 'none' ? 'login-user' : 'sudo';

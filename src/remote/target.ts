@@ -15,19 +15,19 @@ export interface Target {
   user: string;
   /** Paths of private keys to offer, in order; `~` already expanded. Empty: agent, then the usual ~/.ssh/id_* files. */
   identityFiles: readonly string[];
-  /** Offer the usual files, after all other keys. Default: where `identityFiles` is empty. */
+  /** Offer the default key files, after all other keys. Default: true when `identityFiles` is empty. */
   usualKeys?: boolean | undefined;
   /** Offer the keys of the agent at SSH_AUTH_SOCK. */
   agent: boolean;
-  /** The socket of another agent than the one at SSH_AUTH_SOCK; `none`: no agent at all. */
+  /** An agent socket to use instead of SSH_AUTH_SOCK; `none` disables the agent. */
   agentSocket?: string | undefined;
   /** OpenSSH certificates that ssh_config names. They cannot be used; a refused login mentions them. */
   certificates?: readonly string[] | undefined;
-  /** The lists that ssh_config sets; the others are the usual ones. */
+  /** The algorithm lists that ssh_config sets; the others keep their defaults. */
   algorithms?: Partial<Algorithms> | undefined;
   become: 'sudo' | 'none';
   hostKeys: HostKeyPolicy;
-  /** HostKeyAlias of ssh_config: what known_hosts and a certificate call the host, in place of address and port. */
+  /** HostKeyAlias of ssh_config: the host's name in known_hosts and certificates, instead of its address and port. */
   hostKeyAlias?: string | undefined;
   /** known_hosts files to read, in order; new keys go to the first. */
   knownHosts: readonly string[];
@@ -38,7 +38,7 @@ export interface Target {
   connectTimeoutMs: number;
 }
 
-export const offersUsualKeys = ({ usualKeys, identityFiles }: Target): boolean => usualKeys ?? identityFiles.length === 0;
+export const offersDefaultKeys = ({ usualKeys, identityFiles }: Target): boolean => usualKeys ?? identityFiles.length === 0;
 
 export interface HostKeyQuestion {
   host: string;
@@ -52,8 +52,8 @@ export interface HostKeyQuestion {
 export interface SecretQuestion {
   kind:
     | 'password' // of the login user
-    | 'jump-password' // the same of a jump host
-    | 'answer' // anything else that a login asks, such as a code that is good once
+    | 'jump-password' // of the login user on a jump host
+    | 'answer' // any other login prompt, such as a one-time code
     | 'passphrase'
     | 'sudo-password';
   subject: string;
@@ -65,11 +65,14 @@ export interface SharingQuestion {
   user: string;
 }
 
-/** The questions a connection may have. The remote room never asks itself: the command line passes these in; `undefined` means "nobody can answer". */
+/** The prompts that a connection may need. src/remote never prompts directly: the CLI supplies these. `undefined` means no answer. */
 export interface Prompts {
-  /** Asked at most once for each user@host or key file, except for an `answer`; what is said is kept in memory for the run. */
+  /** Called at most once for each user@host or key file, except for an `answer`. The result is kept in memory for the run. */
   secret(question: SecretQuestion): Promise<string | undefined>;
-  /** Whether what was said for one host may go to all hosts of that user. Asked once for each kind and user, when a second host wants it. Default: no. */
+  /**
+   * Whether one host's password may be sent to all hosts with that user. Asked once for each kind and user, when a second host needs it.
+   * Default: no.
+   */
   sameForAll?(question: SharingQuestion): Promise<boolean>;
   hostKey(question: HostKeyQuestion): Promise<boolean>;
 }

@@ -4,15 +4,15 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { NodeSSH } from 'node-ssh';
 import { isSlipwayError, messageOf, type SlipwayError } from '../base/errors.ts';
 import { onAbort } from './abort.ts';
-import { usualAlgorithms } from './algorithms.ts';
+import { defaultAlgorithms } from './algorithms.ts';
 import type { Asker } from './asker.ts';
 import { authentication } from './authentication.ts';
 import { aborted, connectionLost, passwordExpired, remoteError } from './errors.ts';
 import { refuseGlobalRequests } from './global-requests.ts';
 import { handshakeError, isClosed } from './handshake-error.ts';
-import { askCertificate } from './host-certificate.ts';
+import { fetchHostCertificate } from './host-certificate.ts';
 import { hostKeyCheck } from './host-key.ts';
-import { awaitedVerdict, verdictOf } from './password-trials.ts';
+import { awaitedVerdict, verdictOf } from './password-attempts.ts';
 import { socketTo } from './socket.ts';
 import type { Target } from './target.ts';
 import { tunnel } from './tunnel.ts';
@@ -26,11 +26,11 @@ export interface Channel extends Duplex {
 /** An authenticated connection to one host. */
 export interface Link {
   readonly target: Target;
-  /** Why the connection is gone; undefined while it stands. */
+  /** Why the connection was lost; undefined while it is open. */
   lost(): SlipwayError | undefined;
-  /** Runs a command; `attach` is called with its channel before anything of it can be missed. */
+  /** Runs a command. `attach` is called with its channel before any of its events can be missed. */
   exec<T>(command: string, attach: (channel: Channel) => T): Promise<T>;
-  /** A stream to another address, as the host sees it: how a jump host is used. */
+  /** Opens a stream from this host to another address, for use as a jump host. */
   forward(address: string, port: number): Promise<Duplex>;
   onLost(listener: (error: SlipwayError) => void): void;
   close(): Promise<void>;
@@ -48,16 +48,16 @@ export interface DialOptions {
 /** Pauses before another attempt, in ms. */
 const pauses = [300, 1_000];
 
-/** How far an attempt has come. */
+/** The progress of a connection attempt. */
 interface Progress {
   handshaken: boolean;
-  /** What may still wait for a person: the question for a secret, or the check of the host key until that is recorded. */
+  /** Work that may still be waiting for the user: a prompt for a secret, or the host key check until the key is recorded. */
   pending: Set<Promise<unknown>>;
 }
 
 /**
- * Connects and authenticates: the host key first, credentials only after it is verified. Tries again where that can help: sshd drops some
- * connections at random while many log in (MaxStartups), and gives up on a person who takes long to answer (LoginGraceTime).
+ * Connects and authenticates, sending credentials only after the host key is verified. Retries where that can help: sshd randomly drops
+ * connections during many concurrent logins (MaxStartups), and disconnects when the user is slow to answer (LoginGraceTime).
  */
 export async function dial(target: Target, options: DialOptions): Promise<Link> {
   for (let attempt = 0; ; attempt++) {
@@ -74,7 +74,8 @@ export async function dial(target: Target, options: DialOptions): Promise<Link> 
       const pause = pauses[attempt];
       const answeredLate = progress.pending.size > 0 || (questions > 0 && attempt === 0);
       if (pause === undefined || !isClosed(error) || (progress.handshaken && !answeredLate)) throw error;
-      // Another connection would expire over the same question, and sshd shuts out an address that lets several expire (PerSourcePenalties).
+      // Wait for the answer first: a new connection would time out on the same prompt, and sshd blocks an address after several such
+      // timeouts (PerSourcePenalties).
       await answered(progress, options.signal);
       await delay(pause * (0.5 + Math.random()), undefined, { signal: options.signal }).catch(() => {});
     }
@@ -86,7 +87,7 @@ function noted<T>({ pending }: Progress, work: Promise<T>): Promise<T> {
   return work.finally(() => pending.delete(work));
 }
 
-/** Resolves when nothing is pending or the signal fires; rejects with what was refused meanwhile. */
+/** Resolves when nothing is pending or the signal fires. Rejects if pending work fails. */
 async function answered({ pending }: Progress, signal: AbortSignal | undefined): Promise<void> {
   let forget!: () => void;
   const interrupted = new Promise<void>((resolve) => (forget = onAbort(signal, resolve)));
@@ -106,7 +107,7 @@ async function dialOnce(target: Target, options: DialOptions, progress: Progress
     ),
   );
   const forget = onAbort(options.signal, () => fail(aborted(target.name)));
-  // A person may take longer to answer than a host: the time of questions does not count.
+  // Time spent waiting for the user does not count towards the connect timeout.
   const asker: Asker = {
     secret: (question, verdict) => limit.outside(() => options.asker.secret(question, verdict)),
     hostKey: (question) => limit.outside(() => options.asker.hostKey(question)),
@@ -122,7 +123,7 @@ async function dialOnce(target: Target, options: DialOptions, progress: Progress
     };
     const certificate = async (): Promise<Buffer | undefined> => {
       const stream = await open();
-      const asking = askCertificate(stream).catch((error: unknown) => {
+      const asking = fetchHostCertificate(stream).catch((error: unknown) => {
         throw handshakeError(target, error);
       });
       return Promise.race([asking, failed]).finally(() => stream.destroy());
@@ -137,14 +138,14 @@ async function dialOnce(target: Target, options: DialOptions, progress: Progress
       port: target.port,
       username: target.user,
       sock,
-      readyTimeout: 0, // ours counts
+      readyTimeout: 0, // `limit` enforces the timeout
       keepaliveInterval: options.keepalive.intervalMs,
-      keepaliveCountMax: Infinity, // ours counts: see whenSilent
-      algorithms: { ...usualAlgorithms, ...target.algorithms, serverHostKey: hostKey.algorithms } as never,
+      keepaliveCountMax: Infinity, // whenSilent detects a dead connection
+      algorithms: { ...defaultAlgorithms, ...target.algorithms, serverHostKey: hostKey.algorithms } as never,
       hostVerifier: (key: Buffer, verified: (ok: boolean) => void) => {
-        // Keys are exchanged anew from time to time, and the server shows its key again.
+        // The server presents its key again at every periodic rekey.
         if (verifiedKey?.equals(key) === true) return verified(true);
-        // A refusal ends the connection from here: ssh2 throws when it is told of one after the server has hung up.
+        // On refusal, destroy the socket here: ssh2 throws if it is given a refusal after the server has disconnected.
         noted(progress, hostKey.check(key)).then(
           () => {
             verifiedKey = Buffer.from(key);
@@ -159,7 +160,7 @@ async function dialOnce(target: Target, options: DialOptions, progress: Progress
       authHandler: auth.next as never,
     });
     const client = ssh.connection!;
-    // node-ssh takes its error listener away once connected; then a reset would end the whole program.
+    // node-ssh removes its error listener once connected, so a connection reset would crash the process.
     client.on('error', () => {});
     client.once('handshake', () => {
       progress.handshaken = true;
@@ -234,7 +235,7 @@ function link(target: Target, ssh: NodeSSH, { socket, via, keepalive }: DialOpti
             resolve(attach(channel));
           });
         } catch (error) {
-          // "Not connected": the other side has hung up, and ssh2 has not told yet.
+          // "Not connected": the server has disconnected, and ssh2 has not reported it yet.
           lose(error);
           reject(connectionLost(target.name, error));
         }
@@ -269,8 +270,8 @@ function link(target: Target, ssh: NodeSSH, { socket, via, keepalive }: DialOpti
 }
 
 /**
- * Calls back when nothing has come for more than `count` intervals. Every byte counts, as for OpenSSH's ServerAliveCountMax. ssh2 counts the answers to its
- * keepalives alone, which on a slow link wait for minutes behind the archive that the host is taking.
+ * Calls `silent` when no data has arrived for more than `count` intervals. Any byte counts, as with OpenSSH's ServerAliveCountMax. ssh2
+ * counts only keepalive replies, which on a slow link can be delayed for minutes by an archive upload.
  */
 function whenSilent(socket: Duplex, { intervalMs, count }: DialOptions['keepalive'], silent: () => void): void {
   let intervals = 0;
@@ -287,7 +288,7 @@ interface Stopwatch {
   stop(): void;
 }
 
-/** A time limit that stands still while a task runs that is not to be counted. */
+/** A timeout that is paused while a task passed to `outside` runs. */
 function stopwatch(limitMs: number, onElapsed: () => void): Stopwatch {
   let remaining = limitMs;
   let since = performance.now();

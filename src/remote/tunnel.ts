@@ -1,11 +1,11 @@
 import { Duplex } from 'node:stream';
 
 /**
- * A channel of a jump host as a socket. ssh2's own is closed only when the other side confirms it, which a jump host does not while it holds bytes for a host
- * that has gone dark: whatever runs over it would wait for ever.
+ * Wraps a jump host's channel as a socket. ssh2's channel closes only when the other side confirms, which a jump host does not do while it
+ * holds data for an unresponsive host, so the connection over it would hang forever.
  *
- * All hosts behind a jump host share the `line` to it, and ssh2 would queue 2 MiB there for each: on a slow one the keepalives and heartbeats of the others
- * would wait for minutes. So a host's next packet waits until the line has taken what is before it.
+ * All hosts behind a jump host share the connection to it (`line`), and ssh2 would queue 2 MiB there for each. On a slow link that would
+ * delay the others' keepalives and heartbeats for minutes, so each write waits until `line` has drained.
  */
 export function tunnel(channel: Duplex, line: Duplex): Duplex {
   line.setMaxListeners(0);

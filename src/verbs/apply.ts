@@ -4,26 +4,26 @@ import { applying, proposalOf, type ChangingOptions, type PlanningOptions, type 
 import { carryOut, type Carried, type Proposal } from './run.ts';
 import { refuseForeignPlan, refuseOtherPlan, type SavedPlan } from './saved-plan.ts';
 
-export interface ApplyOptions extends ChangingOptions, Pick<Wanted, 'restoring' | 'playbook'> {
-  /** The only plan that may be carried out. */
+export interface ApplyOptions extends ChangingOptions, Pick<Wanted, 'intent' | 'playbook'> {
+  /** A saved plan: the run is refused if the current plan differs. */
   saved?: SavedPlan | undefined;
-  /** The id of another cluster whose hosts may be changed, too. */
+  /** The id of another cluster whose hosts may also be changed. */
   accepted?: string | undefined;
 }
 
-/** Makes the hosts what the cluster file says. */
+/** Brings the hosts to the state that the cluster file describes. */
 export async function apply(open: OpenCluster, options: ApplyOptions): Promise<Carried> {
   const { saved, accepted } = options;
   const scope = scopeOf(open, options);
   if (saved) refuseForeignPlan(saved, { cluster: open.cluster.name, file: open.file });
   const pipeline = applying(open, { ...options, whom: { strangers: { accepted } } });
-  return carryOut(open, { ...pipeline, accept: (plan) => saved && refuseOtherPlan(saved, plan, scope) }, { pays: true });
+  return carryOut(open, { ...pipeline, accept: (plan) => saved && refuseOtherPlan(saved, plan, scope) }, { completesPending: true });
 }
 
-/** A plan, with the same as a document. */
+/** A plan and its serializable document. */
 export type Planned = Omit<Proposal, 'context'> & { document: PlanToWrite };
 
-/** What apply would do, or a verb with a playbook like its own. */
+/** Plans apply, or a verb with a similar playbook, without running it. */
 export async function plan(open: OpenCluster, options: Wanted): Promise<Planned> {
   const { plan: made, diffs } = await proposalOf(open, options);
   return { plan: made, diffs, document: planDocument(made, { cluster: open.cluster.name, diffs, scope: scopeOf(open, options) }) };

@@ -9,9 +9,9 @@ import { stateOf, type Context } from '../phases/context/context.ts';
 import { ownIdentity } from '../phases/context/identity.ts';
 import { hasData, refuseSplitEtcd, votersOf } from '../view/members.ts';
 import { runningOn, versionsOf } from '../view/running.ts';
-import { readAnswering } from './answering.ts';
+import { readReachable } from './read-reachable.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { keptByOperator } from './state-copies.ts';
+import { operatorFiles } from './state-copies.ts';
 
 export interface BackupOptions {
   /** Where the file goes. */
@@ -19,17 +19,17 @@ export interface BackupOptions {
   lock: Lock;
 }
 
-/** Milliseconds without a byte from the host: it restores the whole snapshot meanwhile, and is nice about it. */
+/** The inactivity timeout, in milliseconds. The host sends nothing while it test-restores the whole snapshot at low priority. */
 const SILENCE = 60 * 60_000;
 
 /**
- * Writes one encrypted file with a proven snapshot of etcd and everything that makes it usable. Throws BACKUP_NO_MEMBER, BACKUP_NO_SPACE (refused),
- * BACKUP_UNPROVEN, BACKUP_FAILED (failed), and as writeBackup.
+ * Writes one encrypted file with a verified etcd snapshot and everything needed to restore it. Throws BACKUP_NO_MEMBER, BACKUP_NO_SPACE
+ * (refused), BACKUP_UNPROVEN, BACKUP_FAILED (failed), and as writeBackup.
  */
 export async function backup(open: OpenCluster, { output, lock }: BackupOptions): Promise<Manifest & Pick<Snapshot, 'proof'>> {
-  const context = await readAnswering(open);
+  const context = await readReachable(open);
   const member = memberToAsk(context);
-  const kept = await keptByOperator(open, context);
+  const kept = await operatorFiles(open, context);
   open.emit({ code: 'stage', stage: 'run', detail: `taking a snapshot on ${member.name}, and verifying it there` });
   const snapshot = await takeSnapshot(open, { context, member });
   const { cluster, versions } = context;
@@ -64,7 +64,7 @@ interface Snapshot {
   member: Member;
 }
 
-/** Resolves when the host has proven the snapshot; its bytes come while they are read, and are nowhere in the clear. */
+/** Resolves once the host has verified the snapshot. Its bytes are streamed on demand, and never stored unencrypted on this machine. */
 async function takeSnapshot({ runner }: OpenCluster, { context, member }: { context: Context; member: Host }): Promise<Snapshot> {
   const proven: Shell = context.render(SNAPSHOT_SCRIPT.template, SNAPSHOT_SCRIPT.data);
   const script = `${proven}
@@ -98,7 +98,7 @@ async function firstLine(stream: Readable): Promise<{ line: string; rest: AsyncI
   return { line: head.toString('latin1', 0, end), rest: rest() };
 }
 
-/** By the exit codes of etcd/snapshot.sh.hbs. */
+/** Maps the exit codes of etcd/snapshot.sh.hbs to errors. */
 function refusal({ name }: Host, { code, stderr }: { code: number; stderr: string }): SlipwayError {
   const about = { where: { host: name }, evidence: stderr.trim() };
   if (code === 28)

@@ -2,30 +2,30 @@ import { API_VERSION } from '../base/api-version.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { DAY } from '../base/time.ts';
 import { list } from '../base/words.ts';
-import { asFarAsKnown } from '../components/declare.ts';
+import { withKnownHosts } from '../components/declare.ts';
 import { OPERATOR } from '../engine/step.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
-import { keepingSettings } from '../phases/context/keeping.ts';
+import { withInstalledSettings } from '../phases/context/as-installed.ts';
 import { certificatesOf } from '../phases/issue-certificates.ts';
 import { signsElsewhere } from '../pki/rotation.ts';
-import type { AuthorityRecord } from '../pki/types.ts';
-import { certificatesProbe, heldIn } from '../view/certificates.ts';
+import type { CaRecord } from '../pki/types.ts';
+import { certificatesProbe, parseHostCertificates } from '../view/certificates.ts';
 import type { OpenCluster } from './open/cluster.ts';
 
 export interface CertificateStatus {
-  /** `operator`: what only the state directory knows, authorities and what was issued to people. */
+  /** `operator` for certificates that only the state directory knows: CAs and user certificates. */
   host: string;
   name: string;
   path?: string;
-  /** ISO 8601; missing where the file is not there, or is no certificate. */
+  /** The expiry, ISO 8601. Absent if the file is missing or is not a certificate. */
   ends?: string;
-  /** Whole days from now; negative when it has ended. */
+  /** Whole days until expiry; negative once expired. */
   days?: number;
   /** ISO 8601: the kubelet renews this certificate automatically by then. Missing once that time has passed. */
   renewedBy?: string;
-  /** Of an authority that Slipway has not made: what its certificate calls it. */
+  /** For an imported CA: the name in its certificate. */
   ca?: string;
-  /** Of an authority: whether its certificates are signed where its key is, and not here. */
+  /** For a CA: whether its key is external, so that certificates are not signed on this machine. */
   signsElsewhere?: boolean;
 }
 
@@ -38,7 +38,7 @@ export interface CertificatesReport {
 }
 
 /**
- * Keys in the inventory of the certificates that these names mean: `NAME` on every host that has it, or `HOST/NAME`; without names, of all. Throws
+ * The inventory keys of the named certificates: `NAME` selects it on every host, `HOST/NAME` on one, and no names select all. Throws
  * CERTIFICATE_UNKNOWN (usage).
  */
 export function namedCertificates(context: Context, names: readonly string[]): ReadonlySet<string> {
@@ -55,9 +55,9 @@ export function namedCertificates(context: Context, names: readonly string[]): R
   return new Set(all.flatMap(({ name, key }) => (names.length === 0 || names.includes(name) || names.includes(key) ? [key] : [])));
 }
 
-/** Every certificate as its host has it, whatever the state directory says of it; the first to end first. */
+/** All certificates, earliest expiry first. Those of hosts are read from the hosts, not from the state directory. */
 export async function certificates(open: OpenCluster): Promise<CertificatesReport> {
-  const context = keepingSettings((await open.gather({ without: 'telling' })).context);
+  const context = withInstalledSettings((await open.gather({ without: 'telling' })).context);
   const { cluster, inventory, now, unread = [] } = context;
   const timed = (notAfter: number): Pick<CertificateStatus, 'ends' | 'days'> => ({
     ends: new Date(notAfter).toISOString(),
@@ -75,8 +75,8 @@ export async function certificates(open: OpenCluster): Promise<CertificatesRepor
   const onHosts = cluster.hosts
     .filter(({ name }) => context.facts[name] !== undefined)
     .map(async (host): Promise<CertificateStatus[]> => {
-      const wanted = certificatesOf(asFarAsKnown(context), host);
-      const held = heldIn((await (await open.runner(host.name)).run(certificatesProbe(wanted))).stdout);
+      const wanted = certificatesOf(withKnownHosts(context), host);
+      const held = parseHostCertificates((await (await open.runner(host.name)).run(certificatesProbe(wanted))).stdout);
       return wanted.map((certificate) => {
         const { path, notAfter, renewedBy = 0 } = held(certificate);
         const automatic = renewedBy > now ? { renewedBy: new Date(renewedBy).toISOString() } : {};
@@ -92,14 +92,13 @@ export async function certificates(open: OpenCluster): Promise<CertificatesRepor
   };
 }
 
-/** Whether the cluster depends on it, and it is not there or has fewer days left. What was issued to people is meant to end. */
+/**
+ * Whether the cluster depends on the certificate, and it is missing or expires within `within` days. User certificates are meant to expire.
+ */
 export const needsRenewal = ({ host, name, days, renewedBy }: CertificateStatus, within: number): boolean =>
   (host !== OPERATOR || name.startsWith('authority ')) && renewedBy === undefined && (days === undefined || days < within);
 
-const authority = (
-  name: string,
-  record: AuthorityRecord,
-): Pick<CertificateStatus, 'name' | 'ca' | 'signsElsewhere'> & { notAfter: number } => ({
+const authority = (name: string, record: CaRecord): Pick<CertificateStatus, 'name' | 'ca' | 'signsElsewhere'> & { notAfter: number } => ({
   name,
   notAfter: record.notAfter,
   ...(record.ca && { ca: record.ca.name, signsElsewhere: signsElsewhere(record) }),

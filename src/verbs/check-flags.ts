@@ -1,7 +1,7 @@
-import { artefactsFor } from '../artifacts/catalogue.ts';
-import { ownArchitecture, printedFlags, refusedGates } from '../artifacts/help.ts';
+import { artifactsFor } from '../artifacts/catalog.ts';
+import { localArchitecture, printedFlags, refusedGates } from '../artifacts/help.ts';
 import type { Store } from '../artifacts/store.ts';
-import type { Artefact } from '../artifacts/types.ts';
+import type { Artifact } from '../artifacts/types.ts';
 import { isSlipwayError, type Where } from '../base/errors.ts';
 import type { Cluster } from '../config/cluster.ts';
 import { flagProblems, type PrintedFlags } from '../config/flags.ts';
@@ -15,19 +15,19 @@ export interface FlagsQuestion extends Pick<LoadedCluster, 'cluster' | 'locate'>
   signal?: AbortSignal | undefined;
 }
 
-/** Flags that could not be checked: the binary is not here yet (`missing`), or this machine cannot run it. */
+/** Flags that could not be checked: the binary is not cached yet (`missing`), or this machine cannot run it. */
 export interface Unchecked {
   component: string;
   flags: readonly string[];
-  /** Where they stand in the cluster file. */
+  /** Their position in the cluster file. */
   where: Where;
-  missing?: Artefact;
+  missing?: Artifact;
 }
 
 /**
- * Asks the binaries of the cluster's version, as far as they are in the cache, whether they have the flags and feature gates under spec.components. Neither
- * a host nor a source of artefacts is asked. Throws SlipwayErrors CLUSTER_FILE_INVALID (usage) with the position of every flag that does
- * not exist; returns what nothing is known of.
+ * Checks the flags and feature gates under spec.components against the cached binaries of the cluster's version. Contacts no host
+ * and no artifact source. Returns the flags that could not be checked. Throws SlipwayErrors CLUSTER_FILE_INVALID (usage) with the
+ * position of every unknown flag.
  */
 export async function checkFlags({ cluster, locate, file, store, signal }: FlagsQuestion): Promise<Unchecked[]> {
   const printed: Record<string, PrintedFlags> = {};
@@ -36,20 +36,20 @@ export async function checkFlags({ cluster, locate, file, store, signal }: Flags
     Object.entries(cluster.components).map(async ([component, { args }]) => {
       const flags = Object.keys(args);
       if (flags.length === 0) return;
-      const artefact = binaryOf(component, cluster);
-      const here = artefact && (await store.here(artefact));
+      const artifact = binaryOf(component, cluster);
+      const here = artifact && (await store.here(artifact));
       const names = here && (await printedFlags(await store.path(here, component), { signal }));
-      const notChecked = (which: readonly string[], missing: Artefact | undefined): void =>
+      const notChecked = (which: readonly string[], missing: Artifact | undefined): void =>
         void unchecked.push({
           component,
           flags: which,
           where: locate(['spec', 'components', component, 'args'], true),
           ...(missing ? { missing } : {}),
         });
-      if (!names) return notChecked(flags, here ? undefined : artefact);
-      printed[component] = { version: artefact.version, names };
+      if (!names) return notChecked(flags, here ? undefined : artifact);
+      printed[component] = { version: artifact.version, names };
       if (args[GATES] === undefined || !names.includes(GATES)) return;
-      const judge = binaryOf(judgeOfGates(component), cluster)!;
+      const judge = binaryOf(featureGateValidator(component), cluster)!;
       const there = await store.here(judge);
       if (!there) return notChecked([GATES], judge);
       Object.assign(printed[component], await refusedGates(await store.path(there, judge.name), args, { signal }));
@@ -62,19 +62,19 @@ export async function checkFlags({ cluster, locate, file, store, signal }: Flags
 
 const GATES = 'feature-gates';
 
-/** Those on the nodes look at their gates only when they start. The API server has the same ones. */
-const judgeOfGates = (component: string): string => (['kubelet', 'kube-proxy'].includes(component) ? 'kube-apiserver' : component);
+/** Node components validate feature gates only when they start, so the API server, which has the same gates, checks for them. */
+const featureGateValidator = (component: string): string => (['kubelet', 'kube-proxy'].includes(component) ? 'kube-apiserver' : component);
 
-/** The binary of a component for this machine: it prints the same flags as the one for another processor. */
-function binaryOf(component: string, { kubernetes, artifacts }: Pick<Cluster, 'kubernetes' | 'artifacts'>): Artefact | undefined {
-  const arch = ownArchitecture();
+/** A component's binary for this machine's architecture. The flags are the same on every architecture. */
+function binaryOf(component: string, { kubernetes, artifacts }: Pick<Cluster, 'kubernetes' | 'artifacts'>): Artifact | undefined {
+  const arch = localArchitecture();
   if (arch === undefined) return undefined;
-  return artefactsFor({ kubernetesVersion: kubernetes.version, arch, overrides: artifacts.versions }).find(
+  return artifactsFor({ kubernetesVersion: kubernetes.version, arch, overrides: artifacts.versions }).find(
     ({ name }) => name === component,
   );
 }
 
-/** What a person should know about flags that nobody has checked; `later` says when they will be. */
+/** The warning for unchecked flags. `later` says when they will be checked. */
 export function uncheckedWarning({ component, flags, missing }: Unchecked, later: string): { message: string; hint: string } {
   const which = `spec.components.${component}.args: ${flags.map((flag) => `--${flag}`).join(', ')}`;
   if (missing) return { message: `${which}: not checked, because ${component} ${missing.version} is not in the cache`, hint: later };
@@ -92,12 +92,15 @@ export interface FetchedFlagsQuestion extends FlagsQuestion {
   onFetch(names: readonly string[]): void;
 }
 
-/** A bundle and its lock are for the processors of the hosts, which this machine need not have; and a run that has nothing to deliver needs no bundle. */
+/**
+ * A bundle and its lock cover the hosts' architectures, which may not include this machine's. A run with nothing to
+ * deliver needs no bundle at all.
+ */
 const NOT_BUNDLED = ['ARTIFACT_NOT_LOCKED', 'ARTIFACT_NOT_IN_BUNDLE', 'ARTIFACT_BUNDLE_MISSING'];
 
 /**
- * Fetches the binaries that were missing, and asks them; returns what stays unchecked because a bundle does not have them. Throws as checkFlags and the
- * store do, before any host has been touched.
+ * Fetches the missing binaries and checks the flags with them. Returns the flags that stay unchecked because the bundle lacks their binary.
+ * Throws as checkFlags and the store do, before any host is changed.
  */
 export async function fetchAndCheckFlags({ unchecked, onFetch, ...question }: FetchedFlagsQuestion): Promise<Unchecked[]> {
   const missing = unchecked.flatMap((one) => one.missing ?? []);

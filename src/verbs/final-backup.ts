@@ -8,7 +8,10 @@ import { secretFile } from '../pki/state-files.ts';
 import { backup } from './backup.ts';
 import type { OpenCluster } from './open/cluster.ts';
 
-/** The private key is a secret of the state directory, so the backup is exactly as well protected as the cluster's keys, and needs no new passphrase. */
+/**
+ * The private key is a secret of the state directory, so the backup is exactly as well protected as the cluster's keys, and needs no new
+ * passphrase.
+ */
 const KEY = 'reset-backup.key';
 
 /** The arguments of `slipway restore FILE --identity KEY`. */

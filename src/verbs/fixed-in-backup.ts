@@ -2,16 +2,16 @@ import * as z from 'zod';
 import { SlipwayError } from '../base/errors.ts';
 import { parseJson } from '../base/json.ts';
 import type { Cluster } from '../config/cluster.ts';
-import { valuesIn, type Values } from '../view/fixed.ts';
+import { IMPLIED_VALUES, valuesIn, type Values } from '../view/fixed.ts';
 
-/** In a backup: what `fixedValues` were when it was made. */
+/** The backup member that records `fixedValues` at the time of the backup. */
 export const FIXED_VALUES = 'fixed.json';
-/** What --skip-check calls the comparison with a backup. */
+/** The --skip-check id of the comparison with a backup. */
 export const FIXED_CHECK = 'fixed-fields';
 
 /**
- * Fresh hosts have no daemons to ask, and the objects in a backup keep the addresses that they have. `file`: where the cluster file is.
- *
+ * Compares the immutable fields with the backup: fresh hosts have no daemons to query, and restored objects keep their addresses. `file` is
+ * the path of the cluster file.
  * @throws SlipwayError FIELD_FIXED (refused).
  */
 export function refuseOtherFields(cluster: Cluster, { files, file }: { files: ReadonlyMap<string, Buffer>; file: string }): void {
@@ -30,5 +30,7 @@ export function refuseOtherFields(cluster: Cluster, { files, file }: { files: Re
 }
 
 /** Values that cannot be read are not compared: they must not block a restore. */
-const keptValues = (files: ReadonlyMap<string, Buffer>): Values =>
-  parseJson(files.get(FIXED_VALUES)?.toString() ?? '', z.record(z.string(), z.string())) ?? {};
+function keptValues(files: ReadonlyMap<string, Buffer>): Values {
+  const kept = parseJson(files.get(FIXED_VALUES)?.toString() ?? '', z.record(z.string(), z.string()));
+  return kept === undefined ? {} : { ...IMPLIED_VALUES, ...kept };
+}

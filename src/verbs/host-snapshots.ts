@@ -10,11 +10,11 @@ import { accepted, ENCRYPTED_BY, encryptionKeyName } from '../pki/rotation.ts';
 import { knownMembers } from '../view/members.ts';
 import { isReadableBy, localSnapshots, type LocalSnapshot } from '../view/snapshots.ts';
 import { snapshotOf, versionsRunning } from '../view/upgrades.ts';
-import { WITHOUT_ETCD } from './guards/changes.ts';
+import { WITHOUT_ETCD } from '../checks/guards/changes.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { SILENCE, type Snapshot } from './restore.ts';
 
-/** The local snapshot of that name, or the newest on any member, and all that there are. Throws as chooseSnapshot and snapshotOnHost. */
+/** Opens the named local snapshot, or the newest on any member, and lists all of them. Throws as chooseSnapshot and snapshotOnHost. */
 export async function openLocalSnapshot(
   open: OpenCluster,
   name: string | undefined,
@@ -47,8 +47,8 @@ export function chooseSnapshot(context: Context, name: string | undefined): Loca
 }
 
 /**
- * What the last upgrade has saved before it changed anything. Throws RESTORE_NO_SNAPSHOT (refused) where there is none of the version that the cluster has: an
- * older API server wrote it, and is to read it. Throws as snapshotOnHost.
+ * The snapshot that the last upgrade saved before changing anything. Throws RESTORE_NO_SNAPSHOT (refused) if there is none of the running
+ * version: it must be read by the API server version that wrote it. Throws as snapshotOnHost.
  */
 export async function snapshotBeforeUpgrade(open: OpenCluster): Promise<Snapshot> {
   const { context } = await open.gather({ without: 'telling' });
@@ -93,8 +93,9 @@ async function snapshotOnHost(open: OpenCluster, found: { host: string; path: st
 }
 
 /**
- * Unlike a backup, a snapshot brings no keys along. Throws RESTORE_KEY_DROPPED (refused) where a key was dropped since it was taken, or none of its Secrets was
- * encrypted with the oldest key that is left. That an older key is named in it says nothing: etcd's file keeps what was written over.
+ * Unlike a backup, a snapshot includes no keys. Throws RESTORE_KEY_DROPPED (refused) if a key was dropped after it was taken, or
+ * none of its Secrets is encrypted with the oldest remaining key. Finding an older key's name proves nothing, because etcd's file
+ * retains overwritten data.
  */
 export async function refuseDroppedKey(
   { cluster, state, runner }: OpenCluster,

@@ -7,32 +7,32 @@ import type { Host } from '../config/cluster.ts';
 import { addHost, type HostInput } from '../config/edit.ts';
 import { parseCluster } from '../config/parse.ts';
 import type { Finish } from '../engine/pipeline.ts';
-import { isFromElsewhere } from '../phases/admission.ts';
+import { isOutsideAllowList } from '../phases/firewall-allow-list.ts';
 import type { Reach } from '../phases/context/gather.ts';
-import { keepingWhatRuns } from '../phases/context/keeping.ts';
+import { withRunningConfiguration } from '../phases/context/as-installed.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying, type ChangingOptions } from './planning.ts';
 import { carryOut, noting, type Edit } from './run.ts';
 
 export interface JoinOptions extends ChangingOptions {
-  /** Writes the hosts to the cluster file when they are in the cluster; undefined: it has them already. */
+  /** Adds the hosts to the cluster file after they have joined. Undefined if it already lists them. */
   edit?: Edit | undefined;
 }
 
-/** Brings the hosts of the limit into a running cluster through one control plane, whatever the state of all other hosts. */
+/** Joins the hosts of the limit to a running cluster through one control plane, whatever the state of the other hosts. */
 export async function join(open: OpenCluster, { edit, ...options }: JoinOptions): Promise<Finish> {
   const reach = reachFor(open);
   const pipeline = applying(open, {
     ...options,
     playbook,
-    keeping: keepingWhatRuns,
+    retain: withRunningConfiguration,
     whom: { reach },
-    wider: (context) => (reach.beside === 'observer' && isFromElsewhere(context) ? { reach: { beside: 'all' } } : undefined),
+    wider: (context) => (reach.beside === 'observer' && isOutsideAllowList(context) ? { reach: { beside: 'all' } } : undefined),
   });
-  if (edit === undefined) return carryOut(open, pipeline, { pays: true });
-  return carryOut(open, noting(pipeline, open.file, edit), { pays: true }).catch((error: unknown) => {
+  if (edit === undefined) return carryOut(open, pipeline, { completesPending: true });
+  return carryOut(open, noting(pipeline, open.file, edit), { completesPending: true }).catch((error: unknown) => {
     if (!isSlipwayError(error) || error.code !== 'CERTIFICATES_UNSIGNED') throw error;
-    // Requests are made for the hosts of the file, and this one gets there only when it has joined.
+    // Signing requests are created only for hosts in the cluster file, and this host is added only after it has joined.
     throw new SlipwayError(error.message, {
       code: 'CERTIFICATES_UNSIGNED',
       category: 'refused',
@@ -41,12 +41,12 @@ export async function join(open: OpenCluster, { edit, ...options }: JoinOptions)
   });
 }
 
-/** Control planes and members of etcd concern all hosts; of workers only one other host needs to know. */
+/** A control plane or etcd member affects all hosts. For workers, only one other host is needed. */
 export function reachFor({ cluster, limit = [] }: Pick<OpenCluster, 'cluster' | 'limit'>): Reach {
   return { beside: cluster.hosts.some((host) => limit.includes(host.name) && isServer(host)) ? 'all' : 'observer' };
 }
 
-/** The host of the file that is the one described: the same command again goes on where the one before was ended. */
+/** The matching host of the cluster file, if any, so that repeating an interrupted command resumes it. */
 function inFile({ name, address, roles }: HostInput, hosts: readonly Host[]): Host | undefined {
   return hosts.find(
     (host) =>
@@ -57,8 +57,8 @@ function inFile({ name, address, roles }: HostInput, hosts: readonly Host[]): Ho
 }
 
 /**
- * The cluster file with the host. Where all control planes keep etcd, a new one does too, and its line says so where theirs do.
- *
+ * The cluster file with the host added. If all control planes run etcd, a new one does too, with an explicit etcd
+ * role if theirs is explicit.
  * @throws SlipwayError OPTION_INVALID (usage).
  */
 export function withHost(before: string, { added, file }: { added: HostInput; file: string }): string {
@@ -67,7 +67,7 @@ export function withHost(before: string, { added, file }: { added: HostInput; fi
   refuseWithoutPrivate(added, hosts);
   const text = addHost(before, added);
   const { cluster } = parseCluster(text, file);
-  // Control planes keep etcd without a word only as long as no line names it.
+  // Control planes run etcd implicitly only while no host lists the etcd role.
   const ousted = hosts.filter((host, i) => isEtcdMember(host) && !isEtcdMember(cluster.hosts[i]!));
   if (ousted.length > 0) return addHost(before, withoutEtcd(added, ousted));
   const apart = controlPlanes(cluster).filter((host) => !isEtcdMember(host));
@@ -75,7 +75,9 @@ export function withHost(before: string, { added, file }: { added: HostInput; fi
   return stacked ? addHost(before, { ...added, roles: [...(added.roles ?? []), 'etcd'] }) : text;
 }
 
-/** Where all others have an address of their own among the nodes, one that is left out would make it a node in another network. Throws OPTION_INVALID (usage). */
+/**
+ * If all other hosts have a separate private address, a host without one would join on a different network. Throws OPTION_INVALID (usage).
+ */
 function refuseWithoutPrivate({ address, privateAddress }: HostInput, hosts: readonly Host[]): void {
   const isApart = (host: Host): boolean =>
     isIPv4(host.address) && host.privateAddress !== undefined && host.privateAddress !== host.address;
@@ -87,7 +89,7 @@ function refuseWithoutPrivate({ address, privateAddress }: HostInput, hosts: rea
   });
 }
 
-/** The same host, where it keeps etcd without a word as these do. Throws OPTION_INVALID (usage). */
+/** The host without its explicit etcd role, so that it runs etcd implicitly as `members` do. Throws OPTION_INVALID (usage). */
 function withoutEtcd({ roles = [], ...added }: HostInput, members: readonly Host[]): HostInput {
   if (roles.includes('control-plane')) return { ...added, roles: roles.filter((role) => role !== 'etcd') };
   const names = list(members.map(({ name }) => name));

@@ -7,8 +7,8 @@ import { authorities } from '../pki/types.ts';
 import type { Problem } from './problem.ts';
 
 /**
- * The findings of the certificate check as problems of `status`. `verify` only warns of a certificate that is about to expire, because the cluster still
- * works; here it is an error, so that monitoring reports it in time.
+ * The findings of the certificate check as problems of `status`. `verify` only warns of a certificate that is about to expire, because the
+ * cluster still works; here it is an error, so that monitoring reports it in time.
  */
 export function certificateProblems(findings: readonly Problem[]): { expired: Problem[]; expiring: Problem[] } {
   const of = (severity: Problem['severity']): Problem[] => findings.filter((finding) => finding.severity === severity);

@@ -6,7 +6,7 @@ import type { Step } from '../engine/step.ts';
 import { limitTo } from './open/limit.ts';
 import type { PlanDocument } from './plan-schema.ts';
 
-/** What flags left of the plan, in one spelling. */
+/** The flags that restrict a plan, in normalized form. */
 export interface PlanScope {
   limit: readonly string[];
   skipPhase: readonly string[];
@@ -17,12 +17,12 @@ export function planScope(cluster: Cluster, { limit, skipPhase, deleteData }: Pl
   return { limit: limitTo(cluster, limit) ?? [], skipPhase: [...new Set(skipPhase)].sort(), ...(deleteData && { deleteData }) };
 }
 
-/** What is written as plan-schema.ts describes it. Its steps are the plan's own, not copies. */
+/** The document that plan-schema.ts describes. Its steps are the plan's own, not copies. */
 export interface PlanToWrite extends Omit<PlanDocument, 'steps'> {
   steps: readonly (Step & { diff?: string })[];
 }
 
-/** The plan as a documented document. Texts of files are in it, secrets are not. */
+/** The plan in its documented format. It includes file contents, but no secrets. */
 export function planDocument(plan: Plan, { cluster, diffs, scope }: { cluster: string; diffs: Diffs; scope: PlanScope }): PlanToWrite {
   return {
     apiVersion: API_VERSION,

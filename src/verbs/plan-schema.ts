@@ -1,4 +1,4 @@
-// Apart from plan-document.ts, which every apply loads: to make these schemas takes longer than to write a plan.
+// Separate from plan-document.ts, which every apply loads, because building these schemas takes longer than writing a plan.
 import * as z from 'zod';
 import { API_VERSION } from '../base/api-version.ts';
 import { LANES, type Action, type Step } from '../engine/step.ts';
@@ -181,10 +181,6 @@ const step = z
       )
       .exactOptional()
       .describe('What the step deletes permanently.'),
-    preview: z
-      .string()
-      .exactOptional()
-      .describe('Shell text that changes nothing and prints what the step would change in the cluster, as a unified diff.'),
     accompanies: z.literal(true).exactOptional().describe('It is planned because of other steps, and never alone: a wait after a restart.'),
     undoes: z.array(z.string()).exactOptional().describe('Ids of earlier steps whose work it takes away: the host forgets them.'),
     wanted: z.string().exactOptional().describe('Digest of its desired state, as recorded on the host, if that is not all of the action.'),
@@ -199,7 +195,7 @@ const step = z
   })
   .describe('One thing that is done on one host.');
 
-/** The plan as data, version 1: of which schema/v1/plan.json is made. */
+/** Version 1 of the plan format, from which schema/v1/plan.json is generated. */
 export const planSchema = z
   .strictObject({
     apiVersion: z
@@ -225,5 +221,5 @@ type Actions = [(typeof actions)[keyof typeof actions], ...(typeof actions)[keyo
 /** Fails to compile when the schema and the engine disagree about what an action is. */
 type Agrees<A extends B, B> = A;
 export type ActionsAgree = Agrees<PlanDocument['steps'][number]['action'], Action>;
-/** The same of a step; what only decides whether it is planned is not in a plan. */
+/** The same check for steps. Fields that only decide whether a step is planned are not part of the document. */
 export type StepsAgree = Agrees<Exclude<keyof Step, 'onlyIfAny' | 'triggeredBy' | 'drift'>, keyof PlanDocument['steps'][number]>;

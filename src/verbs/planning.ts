@@ -1,29 +1,34 @@
 import { apply as playbook } from '../../playbooks/apply.ts';
+import type { UserAddon } from '../addons/user-addon.ts';
 import { SlipwayError } from '../base/errors.ts';
 import { mapTexts } from '../base/redact.ts';
 import { redact } from '../base/secrets.ts';
-import type { Manifests } from '../config/manifests.ts';
 import { readDiffs, type Diffs } from '../engine/current.ts';
 import type { Playbook } from '../engine/phase.ts';
 import { preparePlan, type Gathered } from '../engine/pipeline.ts';
+import type { Plan } from '../engine/plan.ts';
+import { addons, toleratesAddons } from '../phases/addons.ts';
+import { addonDiffs } from '../phases/addons/diffs.ts';
+import { readAddons } from '../phases/addons/read.ts';
 import type { Context } from '../phases/context/context.ts';
-import { artefactsToFetch } from '../phases/fetch-artifacts.ts';
-import { namedCertificates } from './certificates.ts';
+import { isRestore, upgradeOf, type Intent } from '../phases/context/intent.ts';
+import { artifactsToFetch } from '../phases/fetch-artifacts.ts';
+import { userManifests } from '../phases/user-manifests.ts';
 import { checkFlags, fetchAndCheckFlags, uncheckedWarning, type Unchecked } from './check-flags.ts';
-import { compareLock } from './guards/lock.ts';
-import { refuseOutOfOrder, refuseUngated } from './guards/skipped-phases.ts';
+import { compareLock } from '../checks/guards/lock.ts';
+import { refuseOutOfOrder, refuseRestartWithoutHealthCheck } from '../checks/guards/skipped-phases.ts';
+import { readUserAddons } from './open/addons.ts';
 import { backupFilesIfThere, readBackupFiles } from './open/backup-files.ts';
 import type { OpenCluster, Whom } from './open/cluster.ts';
-import { readManifests } from './open/manifests.ts';
-import { claimOwnFiles } from './own-files.ts';
+import { claimLocalFiles } from './local-files.ts';
 import { working, type Confirm, type Proposal, type VerbPipeline } from './run.ts';
 import { gatherFinished } from './unfinished-hosts.ts';
 
-/** What verbs that bring hosts to what the cluster file says can be told. */
+/** Options of the verbs that reconcile hosts with the cluster file. */
 export interface PlanningOptions {
-  /** Ids of phases that are left out. */
+  /** Ids of the phases to skip. */
   skipPhase?: readonly string[];
-  /** Hosts that cannot be reached are left out, and are owed what the run does. */
+  /** Skips unreachable hosts, and records the run as pending for them. */
   skipUnreachable?: boolean;
   /** See Context.outageAccepted. */
   acceptOutage?: boolean;
@@ -38,35 +43,37 @@ export interface ChangingOptions extends PlanningOptions {
 /** The part of the pipeline that plan and apply share. */
 export interface Planning extends Pick<VerbPipeline, 'playbook' | 'by' | 'gather' | 'emit' | 'stop'> {
   /**
-   * What must be here before a host is touched: the binaries that are asked whether they have the flags of the cluster file; what is to be compared with
-   * cluster.lock; and all that comes from a bundle, because only unpacking shows whether everything in it is what it says.
+   * Fetches what is needed before any host is changed: the binaries that check the cluster file's flags, the artifacts to compare with
+   * cluster.lock, and everything from a bundle, whose contents are only verified by unpacking it.
    */
   fetchFirst(gathered: Gathered<Context>): Promise<void>;
 }
 
-/** What is planned, and for whom. */
-export interface Wanted extends PlanningOptions, Pick<Context, 'upgrading' | 'rotating' | 'keepsSpecifications'> {
-  /** Puts what the verb leaves alone in the place of what the cluster file says: see phases/context/keeping.ts. */
-  keeping?: (context: Context) => Context;
-  /** etcd gets data of another time: today's manifests say nothing of what belongs there, and files of this machine may be lost. */
-  restoring?: boolean;
+/** What to plan, and for which hosts. */
+export interface Wanted extends PlanningOptions {
+  /** Default: apply. */
+  intent?: Intent;
+  /**
+   * Replaces the cluster file's settings with the installed ones where the verb must not change them: see phases/context/as-installed.ts.
+   */
+  retain?: (context: Context) => Context;
   playbook?: VerbPipeline['playbook'];
   whom?: Whom;
-  /** Who is read instead, where what those of `whom` say shows that they are not enough. */
+  /** The larger set of hosts to read if reading `whom` turns out not to be enough. */
   wider?: (context: Context) => Whom | undefined;
-  /** Certificates that are issued anew before their time: see namedCertificates. */
-  renewing?: readonly string[] | undefined;
+  /** Charts and programs that are fetched for the first time are pinned in cluster.lock. */
+  pin?: boolean;
 }
 
-/** The whole pipeline of a verb that brings hosts to what a playbook like apply's wants. */
+/** The complete pipeline of apply, and of verbs with a similar playbook. */
 export function applying(open: OpenCluster, { confirm, ...wanted }: Wanted & ChangingOptions): VerbPipeline {
-  const { fetchFirst, ...shared } = planning(open, wanted);
+  const { fetchFirst, ...shared } = planning(open, { ...wanted, pin: true });
   return {
     ...shared,
     ...working(open),
     confirm: async (plan, gathered) => {
-      await claimOwnFiles(plan, open, gathered.context);
-      const confirmed = await confirm({ plan, context: gathered.context, diffs: await readDiffs(plan, open.runner) });
+      await claimLocalFiles(plan, open, gathered.context);
+      const confirmed = await confirm({ plan, context: gathered.context, diffs: await diffsOf(plan, gathered.context, open) });
       if (confirmed) await fetchFirst(gathered);
       return confirmed;
     },
@@ -75,9 +82,14 @@ export function applying(open: OpenCluster, { confirm, ...wanted }: Wanted & Cha
 
 /** What a verb would do; nothing is changed. */
 export async function proposalOf(open: OpenCluster, wanted: Wanted): Promise<Pick<Proposal, 'plan' | 'diffs'>> {
-  const { plan } = await preparePlan(planning(open, wanted));
-  return { plan, diffs: mapTexts(await readDiffs(plan, open.runner), redact) as Diffs };
+  const { plan, gathered } = await preparePlan(planning(open, wanted));
+  return { plan, diffs: mapTexts(await diffsOf(plan, gathered.context, open), redact) as Diffs };
 }
+
+const diffsOf = async (plan: Plan, context: Context, { runner }: OpenCluster): Promise<Diffs> => ({
+  ...(await readDiffs(plan, runner)),
+  ...addonDiffs(plan, context),
+});
 
 export function planning(
   open: OpenCluster,
@@ -89,19 +101,22 @@ export function planning(
     skipUnreachable = false,
     acceptOutage,
     deleteData,
-    upgrading,
-    keeping = (context) => context,
-    keepsSpecifications,
-    restoring = false,
-    renewing,
-    rotating,
+    intent = { verb: 'apply' },
+    retain = (context) => context,
+    pin = false,
   }: Wanted,
 ): Planning {
+  const upgrading = upgradeOf({ intent });
+  // A restore ignores the current add-ons, which need not match the restored data, and tolerates missing local files.
+  const restoring = isRestore({ intent });
   if (upgrading) refuseOutOfOrder(skipPhase, upgrading);
   const { cluster, locate, file, store, bundle, emit, stop } = open;
   const question = { cluster, locate, file, store, signal: stop };
   let unchecked: readonly Unchecked[] | undefined;
-  let manifests: Manifests | undefined;
+  const plans = ({ id }: { id: string }): boolean => whole.phases.some((phase) => phase.id === id) && !skipPhase.includes(id);
+  // Pending or broken add-ons of the user's must not stop an upgrade, a rotation or a restore, so those leave them to apply.
+  const plansUserAddons = plans(userManifests) && !restoring && !toleratesAddons({ intent });
+  let userAddons: UserAddon[] | undefined;
   let ownFiles: Context['ownFiles'];
   const askForFlags = async (): Promise<void> => {
     const left = await fetchAndCheckFlags({
@@ -114,41 +129,37 @@ export function planning(
   };
   const read = (these: Whom): Promise<Gathered<Context>> =>
     gatherFinished(open, skipUnreachable ? { without: 'skipping', ...these } : these);
-  // The binaries of another version are seldom here, and it is for them that flags have gone: an upgrade asks them in its rehearsal.
+  // The new version's binaries are rarely cached, and new versions are where flags get removed, so an upgrade
+  // checks them in its dry run too.
   const rehearsed = upgrading ? { ...whole, checks: [...whole.checks, askForFlags] } : whole;
   return {
     playbook: withoutPhases(rehearsed, skipPhase),
     by: open,
     gather: async () => {
-      // Once for a run; before any host is asked, because the file alone can be wrong here.
+      // Once per run, and before any host is contacted, because this check needs only the cluster file.
       if (unchecked === undefined) {
         unchecked = await checkFlags(question);
         for (const one of unchecked.filter(({ missing }) => !(upgrading && missing)))
           emit({ code: 'warning', ...uncheckedWarning(one, 'apply fetches it and checks them before it changes a host') });
       }
-      if (!restoring) manifests ??= await readManifests(open);
+      if (plansUserAddons) userAddons ??= await readUserAddons(open, open.sourceTools({ pin }));
       ownFiles ??= await (restoring ? backupFilesIfThere(open) : readBackupFiles(open));
       const first = await read(whom);
       const more = wider?.(first.context);
       const gathered = more ? await read(more) : first;
-      const found = keeping(gathered.context);
-      const asked = renewing && namedCertificates(found, renewing);
+      const found = retain({ ...gathered.context, intent });
       const context = {
         ...found,
-        manifests,
+        userAddons,
         ownFiles,
         outageAccepted: acceptOutage,
         deleteData,
-        upgrading,
-        restoring,
-        renewing: asked,
-        rotating,
-        keepsSpecifications,
       };
-      return { ...gathered, context };
+      const addonState = plans(addons) || plansUserAddons ? await readAddons(context, open.runner) : undefined;
+      return { ...gathered, context: { ...context, addonState } };
     },
     fetchFirst: async ({ context }) => {
-      const wanted = bundle ? artefactsToFetch(context) : await compareLock(context, open);
+      const wanted = bundle ? artifactsToFetch(context) : await compareLock(context, open);
       if (wanted.length > 0) {
         const work = bundle
           ? `unpacking ${wanted.length} artifacts of ${bundle.path}`
@@ -172,5 +183,5 @@ function withoutPhases<C, By>(whole: Playbook<C, By>, skip: readonly string[]): 
       hint: `phases of ${whole.verb}: ${whole.phases.map(({ id }) => id).join(', ')}`,
     });
   }
-  return { ...whole, skip, planChecks: [...(whole.planChecks ?? []), ...(skip.length > 0 ? [refuseUngated] : [])] };
+  return { ...whole, skip, planChecks: [...(whole.planChecks ?? []), ...(skip.length > 0 ? [refuseRestartWithoutHealthCheck] : [])] };
 }

@@ -1,7 +1,7 @@
 /** One finding of `slipway status`. */
 export interface Problem {
   severity: 'error' | 'warning';
-  /** The hosts that it is true of; empty: the cluster as a whole. */
+  /** The affected hosts. Empty: the whole cluster. */
   hosts: string[];
   what: string;
   /** What to do about it. */

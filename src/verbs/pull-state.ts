@@ -7,14 +7,14 @@ import { STATE_COPIES } from '../components/backup.ts';
 import { servers } from '../components/topology.ts';
 import { INVENTORY } from '../pki/state-files.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { bringBackFiles, refuseOtherName, type StatePassphrase } from './restore.ts';
+import { restoreLocalFiles, refuseOtherName, type StatePassphrase } from './restore.ts';
 import { KNOWN, knownIn, nameOf, namesIn, ownName } from './state-copies.ts';
 
 export type Pulled = 'written' | 'same' | 'older';
 
 /**
- * Brings the newest copy that the hosts have. `older`: there is nothing in it that is not here. Throws STATE_NO_COPY, STATE_DIVERGED (refused), and as
- * readBackup, refuseOtherName and bringBackFiles.
+ * Fetches the newest copy of the state directory from the hosts. Returns `older` if the local directory already includes it. Throws
+ * STATE_NO_COPY, STATE_DIVERGED (refused), and as readBackup, refuseOtherName and restoreLocalFiles.
  */
 export async function pullState(
   open: OpenCluster,
@@ -28,9 +28,9 @@ export async function pullState(
   const [theirs, ours] = [nameOf(inventory), await ownName(open)];
   if (ours === theirs) return 'same';
   if (ours === undefined) {
-    // Keys are of no version of Kubernetes: the copy may be from before an upgrade.
+    // Only the name is checked: keys do not depend on the Kubernetes version, and the copy may predate an upgrade.
     refuseOtherName(open.cluster, copy.manifest);
-    await bringBackFiles(open.file, copy, passphrase);
+    await restoreLocalFiles(open.file, copy, passphrase);
     return 'written';
   }
   if ((await knownIn(open.state.directory)).includes(theirs)) return 'older';

@@ -1,9 +1,9 @@
 import * as z from 'zod';
 import { isNode } from '../components/topology.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
-import { changeNotes, readNotes, type Notes } from './notes.ts';
+import { changeNotes, readNotes, type Notes } from '../pki/notes.ts';
 
-/** The nodes that were removed, by name. etcd has the same record for dead hosts, but a restore of older data undoes it. */
+/** The nodes that were removed, by name. etcd has the same record for dead hosts, but restoring older data undoes it. */
 export const REMOVALS: Notes<true> = {
   file: 'removed.json',
   schema: z.record(z.string(), z.literal(true)),

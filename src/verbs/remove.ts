@@ -3,9 +3,9 @@ import { isSlipwayError, reworded } from '../base/errors.ts';
 import { removeHosts } from '../config/edit.ts';
 import { readDiffs } from '../engine/current.ts';
 import type { Finish } from '../engine/pipeline.ts';
-import { keepingSettings } from '../phases/context/keeping.ts';
+import { withInstalledSettings } from '../phases/context/as-installed.ts';
 import type { Removal } from '../phases/remove/removal.ts';
-import { readLocalData } from './guards/local-data.ts';
+import { readLocalData } from '../checks/guards/local-data.ts';
 import { reachFor } from './join.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { carryOut, noting, working, type Confirm, type VerbPipeline } from './run.ts';
@@ -17,7 +17,7 @@ export interface RemoveOptions {
   confirm: Confirm;
 }
 
-/** Drains the hosts of the limit, takes them out of etcd and the API, gives them back, and takes them out of the cluster file. */
+/** Drains the hosts of the limit, removes them from etcd and the API, resets them, and removes them from the cluster file. */
 export async function remove(open: OpenCluster, { removal, deleteData, confirm }: RemoveOptions): Promise<Finish> {
   const { file, limit: names = [] } = open;
   const reach = { ...reachFor(open), ...(removal.dead ? { without: names } : {}) };
@@ -27,20 +27,21 @@ export async function remove(open: OpenCluster, { removal, deleteData, confirm }
     gather: async () => {
       try {
         const gathered = await open.gather({ reach });
-        const context = keepingSettings(gathered.context);
-        return { ...gathered, context: { ...context, deleteData, localData: await readLocalData(context, open) } };
+        const context = withInstalledSettings(gathered.context);
+        const intent = { verb: 'remove', localData: await readLocalData(context, open) } as const;
+        return { ...gathered, context: { ...context, deleteData, intent } };
       } catch (error) {
         throw orDead(error, names);
       }
     },
     confirm: async (plan, { context }) => confirm({ plan, context, diffs: await readDiffs(plan, open.runner) }),
   };
-  // An apply must not bring them back.
+  // Otherwise the next apply would add them again.
   const edit = (text: string): string => removeHosts(text, names);
-  return carryOut(open, noting(pipeline, file, edit), { pays: true });
+  return carryOut(open, noting(pipeline, file, edit), { completesPending: true });
 }
 
-/** A host that does not answer may be gone for ever. */
+/** Adds a hint about --dead, because an unreachable host may be permanently gone. */
 function orDead(error: unknown, names: readonly string[]): unknown {
   if (!isSlipwayError(error) || error.category !== 'unreachable' || !names.includes(error.where.host ?? '')) return error;
   const { where, hint } = error;

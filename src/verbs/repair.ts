@@ -2,15 +2,16 @@ import { renew as renewPlaybook } from '../../playbooks/renew.ts';
 import { repair as playbook } from '../../playbooks/repair.ts';
 import type { Finish, Gathered } from '../engine/pipeline.ts';
 import type { Context } from '../phases/context/context.ts';
-import { keepingWhatIsThere } from '../phases/context/keeping.ts';
+import { asInstalled } from '../phases/context/as-installed.ts';
 import { plan, type Planned } from './apply.ts';
+import { namedCertificates } from './certificates.ts';
 import { driftOf } from './drift.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying, type ChangingOptions, type PlanningOptions, type Wanted } from './planning.ts';
 import { carryOut } from './run.ts';
 
-/** `pending`: how many steps the cluster file wants besides. */
-export interface Mended {
+/** `pending`: the number of further steps that apply would run. */
+export interface Repaired {
   finish: Finish;
   pending: number;
 }
@@ -20,24 +21,32 @@ interface Names {
   names: readonly string[];
 }
 
-/** Mends what somebody changed on the hosts, and nothing else. */
-export const repair = (open: OpenCluster, options: ChangingOptions & Pick<Wanted, 'restoring' | 'playbook'>): Promise<Mended> =>
-  mend(open, { playbook, ...options, ...leavingTheRest });
+/** Repairs drift on the hosts, and changes nothing else. */
+export const repair = (open: OpenCluster, options: ChangingOptions & Pick<Wanted, 'intent' | 'playbook'>): Promise<Repaired> =>
+  runRepair(open, { playbook, intent: { verb: 'repair' }, ...options, ...keepInstalledSettings });
 
-/** Issues certificates anew, and mends what else is not as it was left. */
-export const renew = (open: OpenCluster, { names, ...options }: ChangingOptions & Names): Promise<Mended> =>
-  mend(open, { ...options, ...renewing(names) });
+/** Reissues certificates, and also repairs drift. */
+export const renew = (open: OpenCluster, { names, ...options }: ChangingOptions & Names): Promise<Repaired> =>
+  runRepair(open, { ...options, ...renewing(names) });
 
 /** What renew would do. */
 export const planRenewal = (open: OpenCluster, { names, ...options }: PlanningOptions & Names): Promise<Planned> =>
   plan(open, { ...options, ...renewing(names) });
 
-const renewing = (names: readonly string[]): Wanted => ({ ...leavingTheRest, playbook: renewPlaybook, renewing: names });
+const renewing = (names: readonly string[]): Wanted => ({
+  ...keepInstalledSettings,
+  playbook: renewPlaybook,
+  retain(context) {
+    // The names can only be resolved to certificates once the hosts' facts are known.
+    const installed = asInstalled(context);
+    return { ...installed, intent: { verb: 'renew', certificates: namedCertificates(installed, names) } };
+  },
+});
 
-/** What the file wants otherwise is left to apply, and so is its outage. */
-const leavingTheRest: Wanted = { acceptOutage: true, keeping: keepingWhatIsThere, keepsSpecifications: true };
+/** Pending changes of the cluster file are left to apply, and so is any outage that they cause. */
+const keepInstalledSettings: Wanted = { acceptOutage: true, retain: asInstalled };
 
-async function mend(open: OpenCluster, options: ChangingOptions & Wanted): Promise<Mended> {
+async function runRepair(open: OpenCluster, options: ChangingOptions & Wanted): Promise<Repaired> {
   const pipeline = applying(open, options);
   let read: Gathered<Context>;
   let pending = 0;
@@ -48,7 +57,7 @@ async function mend(open: OpenCluster, options: ChangingOptions & Wanted): Promi
       gather: async () => (read = await pipeline.gather()),
       accept: () => void (pending = driftOf(read).pending ?? 0),
     },
-    { pays: false },
+    { completesPending: false },
   );
   return { finish, pending };
 }

@@ -7,16 +7,16 @@ import { working, type Confirm } from './run.ts';
 
 export interface ResetOptions {
   confirm: Confirm;
-  /** The id of the cluster on the hosts, where its state directory is lost. */
+  /** The id of the cluster on the hosts, for when its state directory is lost. */
   accepted?: string | undefined;
   skipBackup?: boolean;
 }
 
 export type ResetFinish = Finish & { backup: FinalBackup | undefined };
 
-/** Gives hosts back as they were found. */
+/** Uninstalls the cluster, and restores the hosts to their original state. */
 export async function reset(open: OpenCluster, { confirm, accepted, skipBackup }: ResetOptions): Promise<ResetFinish> {
-  // What belongs to another cluster is not ours to undo, unless its id is typed: its state directory may be lost.
+  // Hosts of another cluster are reset only if its id is given, which allows for a lost state directory.
   const whom: Whom = { reach: { beside: 'servers' }, strangers: { undoing: true, accepted } };
   const shared = working(open);
   let backup: FinalBackup | undefined;

@@ -15,29 +15,29 @@ import { createFile } from '../config/replace.ts';
 import type { LocalHandler } from '../engine/materials.ts';
 import { runPipeline, together, type Finish } from '../engine/pipeline.ts';
 import type { Context } from '../phases/context/context.ts';
-import { keepingSettings } from '../phases/context/keeping.ts';
+import { withInstalledSettings } from '../phases/context/as-installed.ts';
 import type { SendParameters, SnapshotToRestore } from '../phases/restore-backup.ts';
 import { needsFullApply, removedHostNames } from '../phases/restore-hosts.ts';
 import type { RestoreFrom } from '../phases/restore.ts';
-import { bringBackState, type Encryption } from '../pki/state-files.ts';
+import { restoreStateDirectory, type Encryption } from '../pki/state-files.ts';
 import { stateDirectory } from '../pki/state.ts';
 import { END_RESTORE } from '../view/members.ts';
 import { localSnapshots } from '../view/snapshots.ts';
 import { apply } from './apply.ts';
 import { FIXED_CHECK, refuseOtherFields } from './fixed-in-backup.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { lockPathOf } from './open/store.ts';
+import { lockPathOf } from '../artifacts/lock-file.ts';
 import { applying } from './planning.ts';
 import { readRemovals, writeRemovals } from './removals.ts';
 import { repair } from './repair.ts';
-import { renewCopies, working, type Confirm } from './run.ts';
+import { refreshStateCopies, working, type Confirm } from './run.ts';
 import { takeLocalSnapshots } from './take-snapshots.ts';
 
 export interface RestoreOptions extends RestoreFrom {
   confirm: Confirm;
 }
 
-/** Brings etcd back from the one member that is left of it. */
+/** Restores etcd from its one surviving member. */
 export async function restore(open: OpenCluster, { confirm, ...from }: RestoreOptions): Promise<Finish> {
   return runPipeline({
     ...working(open),
@@ -51,10 +51,10 @@ export async function restore(open: OpenCluster, { confirm, ...from }: RestoreOp
 export type StatePassphrase = (original: { wasEncrypted: boolean }) => Promise<string | undefined>;
 
 /**
- * Puts beside the cluster file what the operator has lost of it: the state directory, cluster.lock, and the file itself. What is there stays as it is. Returns the
- * paths that were written. Throws STATE_OF_ANOTHER_CLUSTER (refused), CLUSTER_FILE_UNWRITABLE (usage).
+ * Restores the local files that are missing: the state directory, cluster.lock and the cluster file. Existing ones are not changed. Returns
+ * the paths that were written. Throws STATE_OF_ANOTHER_CLUSTER (refused), CLUSTER_FILE_UNWRITABLE (usage).
  */
-export async function bringBackFiles(
+export async function restoreLocalFiles(
   file: string,
   { manifest, files }: Pick<Backup, 'manifest' | 'files'>,
   passphrase: StatePassphrase,
@@ -67,7 +67,7 @@ export async function bringBackFiles(
     return given === undefined ? undefined : newCipher(given);
   };
   const written =
-    (await bringBackState(directory, { files: state, cluster: manifest.cluster, encryption })) === 'written' ? [directory] : [];
+    (await restoreStateDirectory(directory, { files: state, cluster: manifest.cluster, encryption })) === 'written' ? [directory] : [];
   for (const [path, text] of [
     [lockPathOf(clusterFile), () => files.get('cluster.lock')!.toString()],
     [clusterFile, () => keepVersion(files.get('cluster.yaml')!.toString(), manifest.kubernetes)],
@@ -79,7 +79,7 @@ export async function bringBackFiles(
   return written;
 }
 
-/** Whether a backup can be restored with the cluster file, if there is one. Throws as refuseOtherCluster and refuseOtherFields. */
+/** Checks that the backup can be restored with the cluster file, if there is one. Throws as refuseOtherCluster and refuseOtherFields. */
 export async function refuseOtherFile(
   { file, skipCheck }: Pick<OpenCluster, 'file' | 'skipCheck'>,
   { manifest, files }: Backup,
@@ -111,16 +111,16 @@ export function refuseOtherCluster({ name, kubernetes }: Pick<Cluster, 'name' | 
   });
 }
 
-/** Milliseconds without a byte in either direction. */
+/** The inactivity timeout of a transfer, in milliseconds. */
 export const SILENCE = 10 * 60_000;
 
-/** What etcd had, wherever that is kept. */
+/** An etcd snapshot, wherever it is stored. */
 export interface Snapshot extends Pick<SnapshotToRestore, 'size' | 'sha256'> {
   /** ISO 8601. */
   taken: string;
-  /** The state directory is that of its time, which may be before a rotation. */
+  /** The snapshot comes with the state directory of its time, which may predate a rotation. */
   withKeys: boolean;
-  /** The version that has written it, where that may be newer than the hosts'. */
+  /** The etcd version that wrote it, if that may be newer than the hosts' version. */
   etcd?: string | undefined;
   read(): AsyncIterable<Uint8Array>;
 }
@@ -133,13 +133,13 @@ export function snapshotIn({ manifest, snapshot }: Backup): Snapshot {
 export interface SnapshotRestore {
   snapshot: Snapshot;
   confirm: Confirm;
-  /** Asked for the second plan, which can only be made once etcd has the data. */
+  /** Confirms the second plan, which can only be made once etcd has the data. */
   confirmRest: Confirm;
 }
 
 /**
- * Gives etcd the data of a snapshot, then brings the hosts back into service. Pending edits of the cluster file are left to apply, unless hosts have to be
- * installed or reconfigured anyway; `pending` counts their steps. Wherever it was ended, it can be begun again.
+ * Restores a snapshot to etcd, then brings the hosts back into service. Pending edits of the cluster file are left to apply, unless hosts
+ * have to be installed or reconfigured anyway; `pending` counts their steps. An interrupted restore can always be run again.
  */
 export async function restoreSnapshot(
   open: OpenCluster,
@@ -148,19 +148,19 @@ export async function restoreSnapshot(
   const { size, sha256 } = snapshot;
   const { directory } = open.state;
   const noted = await readRemovals(directory);
-  // As the hosts were before anything was changed.
+  // The state of the hosts before anything was changed.
   let found = { needsApply: true, removed: noted };
   let before: Context | undefined;
   const pipeline = applying(open, {
     playbook: restoreFromBackup({ size, sha256, run: open.lock.run, at: Date.now(), removed: noted }),
-    restoring: true,
+    intent: { verb: 'restore', driftOnly: false },
     whom: { strangers: { restoring: snapshot.withKeys }, restoredEtcd: snapshot.etcd },
-    keeping: (context) => (needsFullApply(context) ? context : keepingSettings(context)),
+    retain: (context) => (needsFullApply(context) ? context : withInstalledSettings(context)),
     async confirm(proposal) {
       if (!(await confirm(proposal))) return false;
       before = proposal.context;
       found = { needsApply: needsFullApply(proposal.context), removed: removedHostNames(proposal.context, noted) };
-      // The API is about to forget them, and this run may be interrupted.
+      // Recorded now, because the restore erases the API's record of removed hosts and this run may be interrupted.
       await writeRemovals(directory, found.removed);
       return true;
     },
@@ -171,11 +171,12 @@ export async function restoreSnapshot(
       const { materials, local } = pipeline.operator(gathered);
       return { materials, local: { ...local, 'send-snapshot': (parameters, doing) => send(parameters as SendParameters, doing) } };
     },
-    // The hosts have forgotten those of before, and the run that follows may find nothing to change.
-    record: ({ context }) => renewCopies(open, context),
+    // The hosts have discarded their previous copies, and the following run may have nothing to change.
+    record: ({ context }) => refreshStateCopies(open, context),
   });
   if (finish.kind === 'declined') return finish;
-  const rest = { confirm: confirmRest, restoring: true, playbook: afterRestore(found) };
+  const intent = { verb: 'restore', driftOnly: !found.needsApply } as const;
+  const rest = { confirm: confirmRest, intent, playbook: afterRestore(found) };
   const { finish: second, pending } = found.needsApply ? { finish: await apply(open, rest), pending: 0 } : await repair(open, rest);
   if (second.kind === 'declined') return second;
   for (const { name } of etcdMembers(open.cluster)) await (await open.runner(name)).run(END_RESTORE);
@@ -185,7 +186,7 @@ export async function restoreSnapshot(
 
   async function send({ host, path }: SendParameters, { progress, signal }: Parameters<LocalHandler>[1]): Promise<void> {
     const script = sh`umask 077\ncat >${path}\n[ "$(sha256sum <${path})" = ${`${sha256}  -`} ]`;
-    const stdin = Readable.from(telling(snapshot, (percent) => progress(`${host} has ${percent} % of the snapshot`)));
+    const stdin = Readable.from(withProgress(snapshot, (percent) => progress(`${host} has ${percent} % of the snapshot`)));
     const { code, stderr } = await (await open.runner(host)).run(script, { stdin, silentMs: SILENCE, signal });
     if (code === 0) return;
     throw new SlipwayError(`the snapshot was transferred incompletely to ${host}`, {
@@ -198,22 +199,22 @@ export async function restoreSnapshot(
   }
 }
 
-/** The bytes of a snapshot; `progress` hears of every tenth that was taken. */
-async function* telling({ read, size }: Snapshot, progress: (percent: number) => void): AsyncGenerator<Uint8Array> {
-  let [taken, told] = [0, 0];
+/** Yields the bytes of a snapshot, and calls `progress` after every 10 percent. */
+async function* withProgress({ read, size }: Snapshot, progress: (percent: number) => void): AsyncGenerator<Uint8Array> {
+  let [taken, reported] = [0, 0];
   for await (const chunk of read()) {
     yield chunk;
     const percent = 10 * Math.floor((10 * (taken += chunk.length)) / size);
-    if (percent > told) progress((told = percent));
+    if (percent > reported) progress((reported = percent));
   }
 }
 
-/** Deletes the data that restores have put aside. */
+/** Deletes the previous etcd data that restores have kept. */
 export async function discard(open: OpenCluster, { confirm }: { confirm: Confirm }): Promise<Finish> {
   return runPipeline({
     ...working(open),
     playbook: discardPlaybook,
-    // It takes no keys, and makes room for a restore that has brought older ones back already.
+    // This needs no keys, and may be freeing disk space for a restore that has already restored older keys.
     gather: () => open.gather({ strangers: { restoring: true } }),
     confirm: (plan, { context }) => confirm({ plan, context, diffs: {} }),
   });

@@ -7,42 +7,47 @@ import type { LocalHandler } from '../engine/materials.ts';
 import { runPipeline, together, type Finish } from '../engine/pipeline.ts';
 import { isBare, plannedHosts, type Context } from '../phases/context/context.ts';
 import { advance } from '../phases/context/operator.ts';
-import { issuedToPeople } from '../pki/people.ts';
+import { userCertificates } from '../pki/user-certificates.ts';
 import { isInUse, isSecret, rotatableName, settledAt, signsElsewhere, stageOf, tokensReplacedAt, type Rotatable } from '../pki/rotation.ts';
-import type { AuthorityRecord } from '../pki/types.ts';
+import type { CaRecord } from '../pki/types.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { applying, type Wanted } from './planning.ts';
-import { copyForBackups, renewCopies, type Confirm, type VerbPipeline } from './run.ts';
+import { copyForBackups, refreshStateCopies, type Confirm, type VerbPipeline } from './run.ts';
 import { takeLocalSnapshots } from './take-snapshots.ts';
 
 export interface RotateOptions {
-  /** None: what an earlier run has begun, or else all of `among`. */
+  /** If empty: the rotations in progress, or else all of `among`. */
   names: readonly Rotatable[];
   among: readonly Rotatable[];
-  /** Tokens that the former service-account key has signed may end before pods have new ones. No key of before is left then, whatever was begun. */
+  /**
+   * Invalidates tokens signed by the previous ServiceAccount key without waiting for pods to get new ones. No earlier key remains
+   * afterwards, even one from a rotation in progress.
+   */
   endTokens?: boolean;
-  /** Whether to stop before a `kubernetes` CA signs that the previous one could not cross-sign. Default: true. */
+  /** Whether to pause before switching to a `kubernetes` CA that the previous one could not cross-sign. Default: true. */
   waitsForPods?: boolean;
   confirm: Confirm;
 }
 
 export interface Rotated {
   finish: Finish;
-  /** What somebody must do before it can go on: have certificates signed elsewhere, or restart pods. */
+  /** What the operator must do before the rotation can continue: have certificates signed externally, or restart pods. */
   waitsFor: 'signatures' | 'pods' | undefined;
-  /** Of which nothing new was made: an earlier run had done that. */
+  /** Rotations that an earlier run had started, so no new key was generated for them. */
   resumed: readonly Rotatable[];
-  /** Authorities that somebody has given: they stay unless they are named. */
+  /** Imported CAs, which are only rotated when named explicitly. */
   spared: readonly Rotatable[];
-  /** Whose kubeconfigs the cluster does not accept any more. */
+  /** The users whose kubeconfigs the cluster no longer accepts. */
   refused: readonly string[];
-  /** Until when the former service-account key is accepted at least, in milliseconds since 1970; undefined: it is not. */
+  /**
+   * The previous ServiceAccount key stays valid at least until this time, in milliseconds since 1970. Undefined if it is no longer valid.
+   */
   acceptedUntil: number | undefined;
 }
 
 /**
- * Replaces authorities and keys while all of them are in use: see pki/rotation.ts. The state directory has the stage, and the next one begins when all hosts are
- * as that says: so a run that ended anywhere is gone on with.
+ * Rotates CAs and keys in a running cluster: see pki/rotation.ts. The state directory records the stage, and the next stage begins only
+ * when all hosts have reached it, so an interrupted run can always be resumed.
  */
 export async function rotate(open: OpenCluster, options: RotateOptions): Promise<Rotated> {
   const { names, among: all, endTokens = false, waitsForPods = true, confirm } = options;
@@ -56,12 +61,12 @@ export async function rotate(open: OpenCluster, options: RotateOptions): Promise
     });
   const among = withoutReplaced(open, { names, among: all });
   const begun = among.filter((name) => stage(name) !== 'add');
-  // Whoever has chosen an authority has chosen when another one takes its place, too.
+  // An operator who imported a CA also decides when to replace it.
   const own = among.filter((name) => isSecret(name) || state.inventory().authorities[name]?.ca === undefined);
   let left = names.length > 0 ? names : begun.length > 0 && !endTokens ? begun : own;
   const spared = names.length > 0 ? [] : among.filter((name) => !own.includes(name) && !left.includes(name));
   const earlier = left.filter((name) => begun.includes(name));
-  // What an earlier rotation has made may be what has leaked.
+  // The keys of an unfinished rotation may be the ones that leaked.
   const again = new Set(endTokens ? earlier : []);
   const issuedTo = left.includes('kubernetes') ? credentials(open) : [];
   if (issuedTo.length > 0)
@@ -72,47 +77,50 @@ export async function rotate(open: OpenCluster, options: RotateOptions): Promise
 
   let agreed = false;
   let context: Context | undefined;
-  /** The state directory as it was, where a plan can only be made from a stage that nobody has agreed to yet. */
+  /** The original state directory, for rollback when planning has to advance the stage before the operator has confirmed. */
   let untouched: ReadonlyMap<string, Buffer> | undefined;
   const ask: Confirm = async (proposal) => {
     const yes = await confirm(proposal);
     if (yes) untouched = undefined;
     return yes;
   };
-  const takeBack = async (): Promise<void> => untouched && state.putBack(untouched);
+  const rollBackState = async (): Promise<void> => untouched && state.putBack(untouched);
   const run = (rotating: readonly Rotatable[], wanted: Wanted = {}): Promise<Finish> => {
-    // All that was derived from the one of the stage before would stay in memory with it.
+    // Releases the previous stage's context, and everything cached for it.
     context = undefined;
     const pipeline = applying(open, {
       playbook,
       ...wanted,
-      rotating: new Set(rotating),
-      // Who has agreed to the first stage has agreed to all.
+      intent: { verb: 'rotate', advancing: new Set(rotating) },
+      // Confirming the first stage confirms all of them.
       confirm: async (proposal) => {
         if (!agreed && !(await ask(proposal))) return false;
-        // Where the hosts take no copy, their backups would go on with keys that open nothing.
+        // If the hosts did not accept the copy, their backups would continue with outdated keys.
         await copyForBackups(open, proposal.context);
         return true;
       },
     });
-    return runPipeline({ ...copyingFirst(open, pipeline), record: (gathered) => renewCopies(open, (context = gathered.context)) });
+    return runPipeline({ ...copyingFirst(open, pipeline), record: (gathered) => refreshStateCopies(open, (context = gathered.context)) });
   };
-  // Pods that have read the former authority alone would not believe the new one: they need a moment in which both are accepted.
+  // Pods that have loaded only the previous CA would not trust the new one, so they need a period in which both are trusted.
   const isUnvouched = (name: Rotatable): boolean =>
     waitsForPods && name === 'kubernetes' && stage(name) === 'use' && signsElsewhere(state.inventory().authorities[name]);
   const hasTokens = (name: Rotatable): boolean => name === 'service-account.key' && stage(name) === 'drop';
   const isHeld = (name: Rotatable): boolean => hasTokens(name) && !endTokens && acceptedUntil(open) > Date.now();
 
-  /** Brings the hosts to the stage that the state directory has; or to the next, where that would take certificates of an authority that gives none any more. */
+  /**
+   * Brings the hosts to the stage that the state directory records, or to the next stage if the current one needs certificates from a CA
+   * that can no longer issue them.
+   */
   const catchUp = async (): Promise<Finish> => {
-    const signer = (name: Rotatable): AuthorityRecord | undefined => (isSecret(name) ? undefined : state.inventory().authorities[name]);
+    const signer = (name: Rotatable): CaRecord | undefined => (isSecret(name) ? undefined : state.inventory().authorities[name]);
     const ended = left.filter((name) => ['add', 'use'].includes(stage(name)) && (signer(name)?.notAfter ?? Infinity) <= Date.now());
     const fresh = ended.filter((name) => stage(name) === 'add');
     if (fresh.length > 0) {
       untouched = await state.files();
       await advance(new Set(fresh), { state, context: (await open.gather()).context });
     }
-    // Requests are made for the next one alone.
+    // Signing requests are only created for the new CA.
     const unasked = left.filter((name) => stage(name) === 'use' && signsElsewhere(signer(name)));
     const skipTo = async (next: readonly Rotatable[]): Promise<Finish> => {
       const finish = await run(next);
@@ -131,20 +139,21 @@ export async function rotate(open: OpenCluster, options: RotateOptions): Promise
 
   let finish = await catchUp().catch(async (error: unknown) => {
     // Requests that wait for a signature must stay.
-    if (!isUnsigned(error)) await takeBack();
+    if (!isUnsigned(error)) await rollBackState();
     throw error;
   });
-  if (finish.kind === 'declined') await takeBack();
+  if (finish.kind === 'declined') await rollBackState();
   let waitsFor: Rotated['waitsFor'];
   while (finish.kind !== 'declined') {
     const over = left.filter((name) => stage(name) === 'forget');
-    // Earlier snapshots need the dropped key. This comes before the rotation is recorded as complete, so that an interrupted run repeats it.
+    // Earlier snapshots need the dropped key. This comes before the rotation is recorded as complete, so that an interrupted run repeats
+    // it.
     if (over.includes('encryption-key')) await takeLocalSnapshots(open, context!);
     if (over.length > 0) await state.advance(new Set(over), new Map());
-    // A wait begins when the hosts have come to it, however long ago the state directory did.
+    // A waiting period starts when the hosts reach the stage, not when the state directory did.
     const arrived = left.filter((name) => (hasTokens(name) || isUnvouched(name)) && settledAt(state.inventory(), name) === undefined);
     for (const name of arrived) await state.settle(name);
-    if (over.length + arrived.length > 0) await renewCopies(open, context!);
+    if (over.length + arrived.length > 0) await refreshStateCopies(open, context!);
     const paused = arrived.filter(isUnvouched);
     if (paused.length > 0) waitsFor = 'pods';
     const done = over.filter((name) => !again.delete(name));
@@ -153,9 +162,9 @@ export async function rotate(open: OpenCluster, options: RotateOptions): Promise
     try {
       finish = together(finish, await run(left));
     } catch (error) {
-      // The pause is noted, and must be told: a bare host may wait for its end.
+      // The pause is already recorded and must be reported: a host that is not installed yet may be waiting for it to end.
       if (waitsFor === 'pods' && isUnsigned(error)) break;
-      // All hosts accept the new authority by now: what is left is for somebody else to sign.
+      // All hosts trust the new CA by now. The remaining certificates must be signed externally.
       if (!agreed || !isUnsigned(error)) throw error;
       waitsFor = 'signatures';
       break;
@@ -172,11 +181,14 @@ export async function rotate(open: OpenCluster, options: RotateOptions): Promise
   };
 }
 
-/** A new key would be read by nobody, or sign what nobody accepts. Throws ROTATION_NOT_OURS (refused) where such a one is named, or no other is left. */
+/**
+ * Skips keys that a custom flag replaces: a new key would be unused, or would sign tokens that nothing accepts. Throws ROTATION_NOT_OURS
+ * (refused) if such a key is named explicitly, or no other key is left.
+ */
 function withoutReplaced({ cluster, state, emit }: OpenCluster, { names, among }: Pick<RotateOptions, 'names' | 'among'>): Rotatable[] {
   const asked = names.length > 0 ? names : among;
   const replaced = asked.flatMap((name) => {
-    // What was begun is ended.
+    // A rotation in progress is always completed.
     const flag = isSecret(name) && stageOf(state.inventory(), name) === 'add' ? flagReplacing(cluster, name) : undefined;
     return flag === undefined ? [] : [{ name, why: `${rotatableName(name)} is not rotated: kube-apiserver has your own --${flag}` }];
   });
@@ -191,10 +203,13 @@ function withoutReplaced({ cluster, state, emit }: OpenCluster, { names, among }
   return among.filter((name) => !replaced.some((one) => one.name === name));
 }
 
-/** Bare hosts can come with the next stage, which verifies all: they have no pods, and believe nobody yet. Not all control planes, though. */
+/**
+ * Defers hosts that are not installed yet to the next stage, which verifies all hosts: they have no pods and trust no CA yet. This does not
+ * apply if no control plane is installed.
+ */
 const WITHOUT_BARE: Wanted = {
   playbook: { ...playbook, verification: async () => {} },
-  keeping(context) {
+  retain(context) {
     const installed = plannedHosts(context).filter((host) => !isBare(context, host));
     return installed.some(isControlPlane) ? { ...context, limit: installed.map(({ name }) => name) } : context;
   },
@@ -202,7 +217,10 @@ const WITHOUT_BARE: Wanted = {
 
 const isUnsigned = (error: unknown): boolean => isSlipwayError(error) && error.code === 'CERTIFICATES_UNSIGNED';
 
-/** Hosts refuse a state directory that is behind them, and this machine may be gone after the run: their copy has a stage before they do. */
+/**
+ * Updates the hosts' copy of the state directory before the hosts enter a stage: they refuse an outdated state directory, and this machine
+ * may be gone after the run.
+ */
 const copyingFirst = (open: OpenCluster, pipeline: VerbPipeline): VerbPipeline => ({
   ...pipeline,
   operator: (gathered) => {
@@ -217,7 +235,7 @@ const copyingFirst = (open: OpenCluster, pipeline: VerbPipeline): VerbPipeline =
 
 const acceptedUntil = ({ state }: OpenCluster): number => tokensReplacedAt(state.inventory(), Date.now());
 
-/** Names in kubeconfigs that were made here, and are still good. */
+/** The users with a still valid kubeconfig that was issued from this state directory. */
 const credentials = ({ state }: OpenCluster): string[] => [
-  ...new Set(issuedToPeople(state.inventory(), Date.now()).map(({ user }) => user)),
+  ...new Set(userCertificates(state.inventory(), Date.now()).map(({ user }) => user)),
 ];

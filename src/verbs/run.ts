@@ -1,3 +1,4 @@
+import { systemClock } from '../base/clock.ts';
 import { codeOf, isSlipwayError, type SlipwayError } from '../base/errors.ts';
 import { oncePerText } from '../base/once.ts';
 import { explainUnits } from '../checks/verify/unit-log.ts';
@@ -7,31 +8,30 @@ import type { Diffs } from '../engine/current.ts';
 import { runPipeline, type Finish, type Pipeline } from '../engine/pipeline.ts';
 import type { Plan } from '../engine/plan.ts';
 import type { Context } from '../phases/context/context.ts';
-import { explainDrain } from '../phases/steps/drain.ts';
 import { operator } from '../phases/context/operator.ts';
 import { taskHandlers } from '../phases/context/tasks.ts';
 import { hasOldCopy } from '../view/backups.ts';
 import { noteNodeNames } from './node-names.ts';
-import { serversReliedOn } from './guards/quorum.ts';
+import { serversReliedOn } from '../checks/guards/quorum.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { noteDebts } from './owed.ts';
-import { refuseUnwritable } from './own-files.ts';
+import { notePendingWork } from '../phases/context/pending-work.ts';
+import { refuseUnwritable } from './local-files.ts';
 import { noteRemovals } from './removals.ts';
 
-/** What is about to be done, for whoever has to agree to it. */
+/** What is about to be done, for confirmation. */
 export interface Proposal {
   plan: Plan;
-  /** What changes in files, where the verb shows it. */
+  /** File diffs, if the verb shows them. */
   diffs: Diffs;
   context: Context;
 }
 
-/** Asks whoever has to agree; false ends the verb with nothing changed. */
+/** Asks for confirmation. False ends the verb with nothing changed. */
 export type Confirm = (proposal: Proposal) => Promise<boolean>;
 
 export type VerbPipeline = Pipeline<Context, OpenCluster>;
 
-/** What every verb that changes hosts takes from its cluster. */
+/** The pipeline fields that all verbs that change hosts share. */
 export function working(
   open: OpenCluster,
 ): Pick<VerbPipeline, 'by' | 'runner' | 'operator' | 'lock' | 'reliesOn' | 'explain' | 'emit' | 'stop'> {
@@ -40,28 +40,28 @@ export function working(
     ...{ by: open, runner, lock, emit, stop },
     operator: ({ context }) => {
       const { materials, local } = operator({ store: open.store, state: open.state, context });
-      return { materials, local: { ...local, ...taskHandlers(context, runner) } };
+      return { materials, local: { ...local, ...taskHandlers(context, systemClock) } };
     },
     reliesOn: serversReliedOn,
-    explain: (evidence) => explainDrain(evidence) ?? explainUnits(evidence),
+    explain: explainUnits,
   };
 }
 
-interface Owing {
-  /** Whether the verb brings the hosts that it goes to all that they are owed, when no phase is left out. */
-  pays: boolean;
+interface Completion {
+  /** Whether the verb completes all pending work on the hosts that it reaches, provided that no phase is skipped. */
+  completesPending: boolean;
 }
 
-/** `without`: what the run has left out, in words: hosts that could not be reached, and phases. */
+/** `without`: what the run skipped, for messages: unreachable hosts and phases. */
 export type Carried = Finish & { without: readonly string[] };
 
-/** Runs the pipeline of a verb, and notes the names of its hosts and what those that it went on without are owed, also when it fails halfway. */
-export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays }: Owing): Promise<Carried> {
+/** Runs a verb's pipeline, then records the node names and the pending work of skipped hosts, even if the run fails halfway. */
+export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { completesPending }: Completion): Promise<Carried> {
   const { skip = [] } = pipeline.playbook;
   let unreached: string[] = [];
   let context: Context | undefined;
   const note = async (found: Context, paid: boolean): Promise<void> => {
-    await noteDebts(open, found, { paid });
+    await notePendingWork(open, found, { paid });
     await noteNodeNames(open.state.directory, found);
   };
   const finish = await runPipeline({
@@ -73,38 +73,38 @@ export async function carryOut(open: OpenCluster, pipeline: VerbPipeline, { pays
     record: async (gathered) => {
       await pipeline.record?.(gathered);
       unreached = (gathered.context.skipped ?? []).map(({ host }) => host.name);
-      // The run that made the changes may have ended before it came here.
+      // The run that made the changes may have been interrupted before it updated the copies.
       const changed = context ?? (hasOldCopy(gathered.context) ? gathered.context : undefined);
       context = undefined;
-      // First, because the copies take the names along.
+      // This comes first, because the copies include the names.
       try {
-        await note(gathered.context, pays && skip.length === 0);
-        if (pays) await noteRemovals(open.state.directory, gathered.context, { removed: pipeline.playbook.verb === 'remove' });
+        await note(gathered.context, completesPending && skip.length === 0);
+        if (completesPending) await noteRemovals(open.state.directory, gathered.context, { removed: pipeline.playbook.verb === 'remove' });
       } finally {
-        if (changed !== undefined) await renewCopies(open, changed);
+        if (changed !== undefined) await refreshStateCopies(open, changed);
       }
     },
   }).catch(async (error: unknown) => {
-    // Why it failed is worth more than why that could not be noted.
+    // The original error matters more than a failure to record it.
     if (context !== undefined) await note(context, false).catch(() => {});
     throw error;
   });
   return { ...finish, without: [...unreached, ...skip.map((id) => `the phase ${id}`)] };
 }
 
-/** Gives scheduled backups the state directory that they take along. Throws as copyState. */
+/** Updates the copy of the state directory that scheduled backups include. Throws as copyState. */
 export async function copyForBackups(open: OpenCluster, context: Context): Promise<void> {
   const lock = open.cluster.backup;
   if (!lock) return;
-  // What encrypts them takes a moment to load.
+  // Loaded lazily, because the encryption code is slow to load.
   const { copyState, keepers } = await import('./state-copies.ts');
   await copyState(open, { context, hosts: keepers(context), lock });
 }
 
-/** The same after a run. That has done its work, whatever becomes of this. */
-export async function renewCopies(open: OpenCluster, context: Context): Promise<void> {
+/** Like copyForBackups, after a run. The run has already succeeded, so a failure is only a warning. */
+export async function refreshStateCopies(open: OpenCluster, context: Context): Promise<void> {
   await copyForBackups(open, context).catch((error: unknown) => {
-    // Files of this machine may be missing or read-only, which a run with nothing to do has not tried.
+    // Local files may be missing or read-only, which a run with nothing to do has not checked.
     if (!isSlipwayError(error) && codeOf(error) === undefined) throw error;
     const { message, hint } = error as SlipwayError;
     open.emit({
@@ -115,12 +115,12 @@ export async function renewCopies(open: OpenCluster, context: Context): Promise<
   });
 }
 
-/** Makes of the text of a cluster file what it is to say after a run. */
+/** Transforms the text of a cluster file into what it should be after a run. */
 export type Edit = (text: string) => string;
 
 /**
- * The same pipeline, which in the end notes in the cluster file what is so then, and keeps what others have written there meanwhile; that it can is tried
- * before anybody agrees.
+ * Extends a pipeline to edit the cluster file at the end, keeping changes that others made to it meanwhile. Before confirmation, it checks
+ * that the edit is possible.
  */
 export function noting(pipeline: VerbPipeline, file: string, edit: Edit): VerbPipeline {
   const edited = oncePerText(edit);

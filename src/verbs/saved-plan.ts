@@ -6,7 +6,7 @@ import { digestOf, digestOfSteps, type Plan } from '../engine/plan.ts';
 import type { Step } from '../engine/step.ts';
 import type { PlanScope } from './plan-document.ts';
 
-/** What of a saved plan is compared. */
+/** The parts of a saved plan that are compared. */
 export interface SavedPlan extends PlanScope {
   path: string;
   cluster: string;
@@ -14,13 +14,13 @@ export interface SavedPlan extends PlanScope {
   steps: readonly SavedStep[];
 }
 
-/** What every version of Slipway has of a step. */
+/** The step fields that every version of Slipway has. */
 type Told = Pick<Step, 'id' | 'host' | 'summary' | 'reason'>;
 
 /** The rest is only compared, so `content` is a digest of it. */
 type SavedStep = Told & { content: string };
 
-/** What a step waits for follows from the others, and is left out. */
+/** A step's dependencies follow from the other steps, and are ignored. */
 const contentOf = (step: Told): string => digestOf({ ...step, needs: [] });
 
 const kept = (step: Told): SavedStep => ({
@@ -31,7 +31,7 @@ const kept = (step: Told): SavedStep => ({
   content: contentOf(step),
 });
 
-/** Fields that came later, and what a step may be, are none of its business. */
+/** Deliberately loose: it ignores fields that were added later, and does not validate steps. */
 const document = z.object({
   apiVersion: z.literal(API_VERSION, { error: ({ input }) => `its apiVersion is ${said(input)}, not ${API_VERSION}` }),
   kind: z.literal('Plan', { error: ({ input }) => `its kind is ${said(input)}, not Plan` }),
@@ -50,7 +50,7 @@ export async function readSavedPlan(path: string): Promise<SavedPlan> {
     if (!parsed.success) throw new Error(parsed.error.issues[0]!.message);
     const { apiVersion: _, kind: __, ...plan } = parsed.data;
     const steps = plan.steps.map(({ diff: _diff, ...step }) => step as Told);
-    // What a person has read in it is what they agreed to.
+    // The steps are what the operator reviewed and approved.
     if (digestOfSteps(steps) !== plan.digest) throw new Error('its steps do not match its digest');
     return { path, ...plan, steps: steps.map(kept) };
   } catch (cause) {
@@ -95,10 +95,10 @@ export function refuseOtherPlan(saved: SavedPlan, plan: Plan, scope: PlanScope):
   );
 }
 
-/** Of so many steps it is told how they differ. */
+/** The maximum number of differing steps to show. */
 const TOLD = 10;
 
-/** A line for each step that has come, gone or changed. */
+/** One line for each added, removed or changed step. */
 function differences(then: readonly SavedStep[], now: readonly Step[]): string | undefined {
   const saved = new Map(then.map((step) => [step.id, step]));
   const planned = new Set(now.map(({ id }) => id));

@@ -1,30 +1,30 @@
 import { SlipwayError } from '../base/errors.ts';
 import { certificatesOf, wantsSignature } from '../phases/issue-certificates.ts';
 import { plannedHosts } from '../phases/context/context.ts';
-import { givenAuthority, type GivenFiles } from '../pki/given.ts';
+import { readImportedCa, type ImportedCaFiles } from '../pki/imported-ca.ts';
 import { isInUse, nextStage, rotatableName, signsElsewhere } from '../pki/rotation.ts';
-import { authorities, type Authority } from '../pki/types.ts';
+import { authorities, type CaName } from '../pki/types.ts';
 import { namedCertificates } from './certificates.ts';
 import type { OpenCluster } from './open/cluster.ts';
 import { rotate, type Rotated } from './rotate.ts';
 import type { Confirm } from './run.ts';
 
-export interface UseAuthorityOptions {
-  name: Authority;
-  files: GivenFiles;
+export interface InstallCaOptions {
+  name: CaName;
+  files: ImportedCaFiles;
   confirm: Confirm;
 }
 
 /**
- * Has an authority that somebody else has made sign: a running cluster gets it as it gets any new one, stage by stage; before the installation only the state
- * directory changes. `ca`: what people call it.
+ * Switches to an imported CA. A running cluster gets it through a normal staged rotation; before installation only the state directory
+ * changes. Returns its display name as `ca`.
  */
-export async function useAuthority(
+export async function installCa(
   open: OpenCluster,
-  { name, files, confirm }: UseAuthorityOptions,
+  { name, files, confirm }: InstallCaOptions,
 ): Promise<{ ca: string; rotated: Rotated | undefined }> {
   const { state } = open;
-  const given = await givenAuthority(name, files, Date.now());
+  const given = await readImportedCa(name, files, Date.now());
   const known = state.inventory().authorities[name];
   const inUse = isInUse(state.inventory());
   const isGiven = [known, known?.other].some((record) => record?.ca?.sha256 === given.ca.sha256);
@@ -35,12 +35,12 @@ export async function useAuthority(
       category: 'refused',
       hint: `slipway certs rotate-ca ${rotatableName(name)} resumes the rotation; then run this again`,
     });
-  if (!inUse || !isGiven) await state.useAuthority(name, given);
+  if (!inUse || !isGiven) await state.installCa(name, given);
   const ca = given.ca.name;
   return { ca, rotated: inUse && (isBegun || !isGiven) ? await rotate(open, { names: [name], among: authorities, confirm }) : undefined };
 }
 
-/** All requests that wait for somebody to sign them, by `host/name`, as PEM; `names`: certificates that are wanted anew before their time. */
+/** All pending signing requests as PEM, by `host/name`. `names`: certificates to renew early. */
 export async function requests(open: OpenCluster, names: readonly string[]): Promise<ReadonlyMap<string, string>> {
   const { state } = open;
   if (!Object.values(state.inventory().authorities).some((record) => signsElsewhere(record) || signsElsewhere(record.other)))
@@ -50,13 +50,15 @@ export async function requests(open: OpenCluster, names: readonly string[]): Pro
       hint: 'slipway apply issues what is missing; slipway certs use-ca switches to a CA whose key is stored elsewhere',
     });
   const gathered = await open.gather();
-  const context = { ...gathered.context, renewing: names.length > 0 ? namedCertificates(gathered.context, names) : undefined };
+  const { context: found } = gathered;
+  const context =
+    names.length > 0 ? { ...found, intent: { verb: 'request', certificates: namedCertificates(found, names) } as const } : found;
   for (const host of plannedHosts(context))
     for (const spec of certificatesOf(context, host)) if (wantsSignature(context, host, spec)) await state.request(host.name, spec);
   return state.openRequests();
 }
 
-/** Takes certificates that were signed elsewhere. `next`: the command that gives them to the hosts. `left`: what is still to be signed. */
+/** Imports externally signed certificates. `next`: the command that installs them on the hosts. `left`: the requests still to be signed. */
 export async function takeSigned(
   { state }: OpenCluster,
   files: ReadonlyMap<string, string>,

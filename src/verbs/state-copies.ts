@@ -17,26 +17,26 @@ import { ownIdentity } from '../phases/context/identity.ts';
 import { writePrivateFile } from '../pki/private-files.ts';
 import { INVENTORY, readKeyFile } from '../pki/state-files.ts';
 import { fixedValues } from '../view/fixed.ts';
-import { readAnswering } from './answering.ts';
+import { readReachable } from './read-reachable.ts';
 import { FIXED_VALUES } from './fixed-in-backup.ts';
 import { NAMES, readNodeNames } from './node-names.ts';
-import { readNotes } from './notes.ts';
+import { readNotes } from '../pki/notes.ts';
 import type { OpenCluster } from './open/cluster.ts';
-import { lockPathOf } from './open/store.ts';
+import { lockPathOf } from '../artifacts/lock-file.ts';
 import { REMOVALS } from './removals.ts';
 
 /**
- * Names of the copies that a state directory is as new as, or newer than; the last one is its own. They go along with every copy: so whoever has one can tell
- * whether another is older, and nothing that somebody else has done since is written over.
+ * The file that lists the copies that a state directory includes or supersedes, ending with its own. Every copy contains this list, so an
+ * older copy can be recognized, and changes by another operator are never overwritten.
  */
 export const KNOWN = 'copies';
-/** More than anybody makes between two looks at a host. */
+/** More copies than are ever made between two contacts with a host. */
 const REMEMBERED = 500;
 
 type Operator = Pick<OpenCluster, 'file' | 'state'>;
 
-/** Everything that a cluster needs and has on the operator's machine, and what a restore compares that with. */
-export async function keptByOperator({ file, state }: Operator, context: Context): Promise<Member[]> {
+/** All of the cluster's files on the operator's machine, and the values that a restore compares them with. */
+export async function operatorFiles({ file, state }: Operator, context: Context): Promise<Member[]> {
   const clusterFile = resolve(file);
   const names = await readNodeNames(state.directory);
   return [
@@ -60,7 +60,7 @@ const lockBeside = (clusterFile: string): Promise<Buffer> =>
     });
   });
 
-/** A copy is another one when another certificate was issued, or another key made. */
+/** The name of a copy changes whenever a certificate is issued or a key is generated. */
 export const nameOf = (inventory: Buffer): string => sha256Of(inventory).slice(0, 16);
 
 export const namesIn = (text: string): string[] => text.split('\n').filter((name) => /^[\da-f]{16}$/.test(name));
@@ -75,8 +75,8 @@ export async function ownName({ state }: Operator): Promise<string | undefined> 
 }
 
 /**
- * Leaves an encrypted copy of what the operator keeps on the hosts. Throws STATE_COPY_NEWER (refused) where somebody else has left one that this directory does
- * not know of, STATE_NOT_COPIED (failed).
+ * Stores an encrypted copy of the operator's files on the hosts. Throws STATE_COPY_NEWER (refused) if a host has a copy that this state
+ * directory does not know, and STATE_NOT_COPIED (failed).
  */
 export async function copyState(
   open: OpenCluster,
@@ -88,7 +88,7 @@ export async function copyState(
   const known = [...(await knownIn(directory)).filter((one) => one !== name), name].slice(-REMEMBERED);
   const text = `${known.join('\n')}\n`;
   await writePrivateFile(join(directory, KNOWN), text);
-  const members = [...(await keptByOperator(open, context)), memberOf(`state/${KNOWN}`, text)];
+  const members = [...(await operatorFiles(open, context)), memberOf(`state/${KNOWN}`, text)];
   const manifest: Omit<Manifest, 'version' | 'files'> = {
     cluster: cluster.name,
     id: ownIdentity({ clusterId: await clusterId(state), inventory: state.inventory() }).id!,
@@ -108,12 +108,12 @@ export async function copyState(
   });
 }
 
-/** Whom the copies are for: the hosts of the control plane and of etcd, as far as they were read. */
+/** The hosts that store copies: the control planes and etcd members that were read. */
 export const keepers = (context: Context): Host[] => servers(context.cluster).filter((host) => wasRead(context, host));
 
-/** The same for whoever asks for it: returns the hosts that have a copy now. Where none can be read, throws why the first cannot. */
+/** Copies the state directory on request, and returns the hosts that now have it. If none can be read, throws the first one's error. */
 export async function pushState(open: OpenCluster, lock: Lock): Promise<string[]> {
-  const context = await readAnswering(open);
+  const context = await readReachable(open);
   const hosts = keepers(context);
   if (hosts.length === 0) throw context.unread!.find(({ host }) => isServer(host))!.error;
   await copyState(open, { context, hosts, lock });

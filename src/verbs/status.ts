@@ -1,57 +1,62 @@
-import { supportEnds } from '../artifacts/catalogue.ts';
+import type { AddonHealth } from '../addons/health.ts';
+import { supportEnds } from '../artifacts/catalog.ts';
 import { API_VERSION } from '../base/api-version.ts';
 import type { SlipwayError } from '../base/errors.ts';
 import { groupBy } from '../base/group.ts';
 import { DAY } from '../base/time.ts';
 import { count } from '../base/words.ts';
+import { addonsInStatus } from '../checks/verify/addons.ts';
 import { admission } from '../checks/verify/admission.ts';
 import { hasOffHostDestination } from '../checks/verify/backup.ts';
-import { certificates, firstEnds } from '../checks/verify/certificates.ts';
+import { certificates, earliestExpiries } from '../checks/verify/certificates.ts';
 import { NO_QUORUM } from '../checks/verify/etcd.ts';
-import { judgeSysctls } from '../checks/verify/forwarding.ts';
+import { sysctlFindings } from '../checks/verify/forwarding.ts';
 import type { Answer } from '../checks/verify/index.ts';
-import { onceEach } from '../checks/verify/verify.ts';
-import { asFarAsKnown, declarations, packagesIn } from '../components/declare.ts';
+import { mergeFindings } from '../checks/verify/verify.ts';
+import { withKnownHosts, declarations, packagesIn } from '../components/declare.ts';
 import { isNode } from '../components/topology.ts';
 import type { Cluster, Host } from '../config/cluster.ts';
 import type { Gathered } from '../engine/pipeline.ts';
 import { isPresent } from '../engine/state.ts';
 import type { Context } from '../phases/context/context.ts';
 import { knownName, nodeOf } from '../phases/context/known-nodes.ts';
-import { keepingSettings } from '../phases/context/keeping.ts';
+import { withInstalledSettings } from '../phases/context/as-installed.ts';
 import { backupsFrom } from '../view/backups.ts';
 import { hasLostData } from '../view/members.ts';
 import { registeredNodes, type Node } from '../view/nodes.ts';
 import { runningOn, type Running } from '../view/running.ts';
 import { localSnapshots } from '../view/snapshots.ts';
+import { addonProblems, addonsForStatus } from './addons.ts';
 import { driftOf, nothingCompared, type Comparison } from './drift.ts';
-import { versionHint } from './guards/changes.ts';
-import { identityProblem } from './guards/identity.ts';
-import { waysFrom, type Ways } from './guards/versions.ts';
-import { warnOfStrays } from './guards/strays.ts';
+import { versionHint } from '../checks/guards/changes.ts';
+import { identityProblem } from '../checks/guards/identity.ts';
+import { upgradeTargets, type Ways } from '../checks/guards/versions.ts';
+import { warnOfUnmanagedNodes } from '../checks/guards/unmanaged-nodes.ts';
 import type { OpenCluster, Whom } from './open/cluster.ts';
-import { debtOf, readDebts, type Debt } from './owed.ts';
+import { pendingWorkOf, readPendingWork, type PendingWork } from '../phases/context/pending-work.ts';
 import { certificateProblems, rotationProblems } from './pki-problems.ts';
 import { planning } from './planning.ts';
 import type { Problem } from './problem.ts';
-import { lookAt } from './verify.ts';
+import { currentHealth } from '../checks/verify/run.ts';
 
 export interface ClusterStatus {
   apiVersion: typeof API_VERSION;
   kind: 'Status';
   cluster: string;
-  /** As the cluster file has it. */
+  /** The version in the cluster file. */
   kubernetes: string;
-  /** What runs, and where the cluster can go from there; `supportEnds`: when upstream ends its support, ISO 8601. */
+  /** The running versions and the available upgrades. `supportEnds`: the end of upstream support, ISO 8601. */
   versions: Ways & { supportEnds: string | undefined; overrides?: Cluster['artifacts']['versions'] };
   /** When the hosts were read, ISO 8601 in UTC. */
   time: string;
   /** Nothing is wrong; there may be warnings. */
   ok: boolean;
-  /** What is wrong with it, the cause before what follows from it; then what should be known. */
+  /** Errors first, with causes before their consequences; then warnings. */
   problems: Problem[];
   hosts: HostStatus[];
-  /** Where the cluster file has a schedule for them. */
+  /** Undefined if the API does not respond. */
+  addons?: AddonHealth[] | undefined;
+  /** Present if the cluster file has a backup schedule. */
   backups?: BackupStatus;
   /** The local etcd snapshots on the hosts that were read, newest first. */
   snapshots: { name: string; host: string; time: string; bytes: number }[];
@@ -65,7 +70,7 @@ export type { Problem };
 /** Times are ISO 8601. */
 export interface BackupStatus {
   last?: { host: string; time: string; bytes: number; path: string };
-  /** Begun after that, and not come to a good end. */
+  /** A later backup that did not succeed. */
   failed?: { host: string; time: string; why: string };
 }
 
@@ -73,51 +78,53 @@ export interface HostStatus {
   name: string;
   address: string;
   roles: readonly string[];
-  /** The node's Ready condition as the API has it; `Unknown` also when no API server told; `absent` when it is not registered. */
+  /** The node's Ready condition. `Unknown` also if no API server responded; `absent` if the node is not registered. */
   node: 'Ready' | 'NotReady' | 'Unknown' | 'absent';
   version: string | undefined;
-  /** Of the daemons on the host, by name. */
+  /** The versions of the host's daemons, by name. */
   versions: Running['versions'];
   units: { name: string; active: string; enabled: boolean; restarts: number; why?: string }[];
   /** `9/9 active`. */
   summary: string;
-  /** Days until the first certificate ends, in words. */
+  /** Days until the first certificate expires, as text. */
   certificates: string;
   firstCertificateEnds: string | undefined;
-  /** Why the host could not be read: of its units and certificates nothing is known then. */
+  /** Why the host could not be read. Its units and certificates are then unknown. */
   error?: { code: string; message: string; hint?: string };
-  /** It did not answer to a run that went on without it: since when (ISO 8601), which verb, and why. */
-  owed?: Debt;
+  /** Present if a run skipped the host as unreachable: since when (ISO 8601), which verb, and why. */
+  owed?: PendingWork;
 }
 
 export interface ClusterState {
-  /** All of it as one document. */
+  /** The complete status as one document. */
   report: ClusterStatus;
-  /** Why these may be the hosts of another cluster. */
+  /** Why the hosts may belong to another cluster. */
   problem: SlipwayError | undefined;
-  /** What somebody changed on the hosts, where it was asked for. */
+  /** The drift on the hosts, if it was requested. */
   comparison: Comparison | undefined;
 }
 
-/** How the cluster is, as far as its hosts can be read; changes nothing. */
+/** The status of the cluster, from the hosts that can be read. Changes nothing. */
 export async function status(open: OpenCluster, { drift }: { drift: boolean }): Promise<ClusterState> {
   const whom: Whom = { without: 'telling' };
   open.emit({ code: 'stage', stage: 'gather' });
   const found = await (drift ? planning(open, { whom }).gather() : open.gather(whom));
-  const gathered = { ...found, context: keepingSettings(found.context) };
+  const gathered = { ...found, context: withInstalledSettings(found.context) };
   const problem = identityProblem(gathered.context, { directory: open.state.directory });
-  // Without the cluster's own keys it is not known how its hosts were left, and repair is refused.
+  // Without the cluster's own keys the expected state of the hosts is unknown, and repair is refused.
   const compare = (): Comparison => (problem ? nothingCompared(gathered.context) : driftOf(gathered));
   const comparison = drift ? compare() : undefined;
-  warnOfStrays(gathered.context, open);
-  const debts = await readDebts(open.state.directory);
-  const read = everythingOf(
+  warnOfUnmanagedNodes(gathered.context, open);
+  const pendingByHost = await readPendingWork(open.state.directory);
+  const read = gatheredStatus(
     gathered,
-    open.cluster.hosts.map((host) => debtOf(debts, host)),
+    open.cluster.hosts.map((host) => pendingWorkOf(pendingByHost, host)),
   );
-  const answers = isInstalled(read) ? await lookAt(open, { context: gathered.context, problem }) : [];
+  const [answers, addons] = isInstalled(read)
+    ? await Promise.all([currentHealth(open, { context: gathered.context, problem }), addonsForStatus(open, gathered.context)])
+    : [[], undefined];
   open.stop.throwIfAborted();
-  const known = withHeldCertificates(read, answers);
+  const known = { ...withHeldCertificates(read, answers), addons };
   const problems = problemsOf(known, { context: gathered.context, problem, answers });
   const told = problem ? { problem: { code: problem.code, message: problem.message, hint: problem.hint } } : {};
   const offHostBackups = isInstalled(read) ? hasOffHostDestination(open.cluster, answers) : undefined;
@@ -128,10 +135,10 @@ export async function status(open: OpenCluster, { drift }: { drift: boolean }): 
 const isInstalled = ({ hosts }: Pick<Known, 'hosts'>): boolean =>
   hosts.some(({ units }) => units.some(({ active }) => active !== 'not installed'));
 
-/** What hosts have counts: the state directory knows what was issued, and nothing of what kubelets have renewed. */
+/** Uses the certificates on the hosts, because the state directory does not know those that kubelets have renewed. */
 function withHeldCertificates(known: Known, answers: readonly Answer[]): Known {
   const answer = answers.find(({ id }) => id === certificates.id);
-  const ends = answer && firstEnds(answer);
+  const ends = answer && earliestExpiries(answer);
   const hosts = known.hosts.map((host) => {
     const first = ends?.get(host.name);
     return first === undefined ? host : { ...host, ...certificateStatus(first, Date.parse(known.time)) };
@@ -139,7 +146,7 @@ function withHeldCertificates(known: Known, answers: readonly Answer[]): Known {
   return { ...known, hosts };
 }
 
-/** What the daemons say of themselves, and what else is known to be wrong. */
+/** The findings of the health checks, and all other known problems. */
 function problemsOf(
   known: Known,
   { context, problem, answers }: { context: Context; problem: SlipwayError | undefined; answers: readonly Answer[] },
@@ -154,13 +161,15 @@ function problemsOf(
   const { expired, expiring } = certificateProblems(answers.filter(({ id }) => id === certificates.id).flatMap(problemsIn));
   const found = [...answers.filter(({ id }) => id !== certificates.id).flatMap(problemsIn), ...expired, ...expiring];
   const blocking = answers.flatMap(({ id, findings = [] }) => (id === admission.id ? findings.map(({ what }) => what) : []));
-  // With the keys of another cluster nothing is to be renewed or restored.
+  // An identity mismatch comes first: nothing should be renewed or restored with another cluster's keys.
   const causes = [
     ...found.filter(({ what }) => what === problem?.message),
     ...expired,
     ...found.filter(({ what }) => what === NO_QUORUM || blocking.includes(what)),
   ];
   const warned = (where: string[], what: string, next: string): Problem => ({ severity: 'warning', hosts: where, what, next });
+  const checked = addonsInStatus.map(({ name }) => name);
+  const ofAddons = addonProblems(known.addons ?? [], checked);
   const owed = hosts.filter((host) => host.owed !== undefined);
   const newest = versions.running.at(-1);
   const wayOut = versionHint(context);
@@ -170,7 +179,9 @@ function problemsOf(
     ...found.filter((one) => one.severity === 'error' && !causes.includes(one)),
     ...notForwarding(known, context),
     ...unknownIn(answers),
+    ...ofAddons.filter(({ severity }) => severity === 'error'),
     ...found.filter(({ severity }) => severity === 'warning'),
+    ...ofAddons.filter(({ severity }) => severity === 'warning'),
     ...rotationProblems(context),
     ...lostPackages(known, context),
     ...(versions.running.length > 1 && !isTold
@@ -193,16 +204,16 @@ function problemsOf(
 const installedHosts = ({ hosts }: Known, { cluster }: Context): Host[] =>
   cluster.hosts.filter((_, i) => isInstalled({ hosts: [hosts[i]!] }));
 
-/** Such a node stays Ready, and all its daemons say that they are well. */
+/** A node that does not forward packets stays Ready, and all its daemons report healthy. */
 function notForwarding(known: Known, context: Context): Problem[] {
   const nodes = installedHosts(known, context).filter(isNode);
-  return problemsIn({ findings: onceEach(nodes.flatMap(({ name }) => judgeSysctls(name, context.states[name]!.sysctls))) });
+  return problemsIn({ findings: mergeFindings(nodes.flatMap(({ name }) => sysctlFindings(name, context.states[name]!.sysctls))) });
 }
 
-/** A package that was on a host before us may go with what it came for, as by apt autoremove. */
+/** A package that predates the cluster may be removed with the software that pulled it in, for example by apt autoremove. */
 function lostPackages(known: Known, context: Context): Problem[] {
   const lost = installedHosts(known, context).flatMap((host) =>
-    packagesIn(declarations(asFarAsKnown(context), host))
+    packagesIn(declarations(withKnownHosts(context), host))
       .flatMap(({ provides }) => provides)
       .filter((command) => !context.states[host.name]!.commands.includes(command))
       .map((command) => ({ host: host.name, command })),
@@ -223,7 +234,7 @@ const problemsIn = ({ findings = [] }: Pick<Answer, 'findings'>): Problem[] =>
     ...(hint === undefined ? {} : { next: hint }),
   }));
 
-/** What could not be looked at has not passed; where something else fails, that is the cause. */
+/** A check that could not run counts as an error, unless another check failed, which is then the cause. */
 function unknownIn(answers: readonly Answer[]): Problem[] {
   if (answers.some(({ ok }) => ok === 'fail')) return [];
   return answers
@@ -231,13 +242,13 @@ function unknownIn(answers: readonly Answer[]): Problem[] {
     .map(({ id, message }) => ({ severity: 'error', hosts: [], what: `the check ${id} was ${message}`, next: 'slipway verify' }));
 }
 
-/** What was read, without what is wrong with it. */
+/** The status without its problems. */
 type Known = Omit<ClusterStatus, 'ok' | 'problems'>;
 
-/** What a gathering tells of a cluster, without another question to any host; beside it what the hosts are owed, in the order of the file. */
-export function everythingOf({ context }: Gathered<Context>, debts: readonly (Debt | undefined)[] = []): Known {
+/** The status from gathered data alone, without querying any host again. `pendingByHost` is in cluster file order. */
+export function gatheredStatus({ context }: Gathered<Context>, pendingByHost: readonly (PendingWork | undefined)[] = []): Known {
   const { cluster, unread = [], versions, now } = context;
-  const ways = waysFrom(context);
+  const ways = upgradeTargets(context);
   const nodes = registeredNodes(context);
   return {
     apiVersion: API_VERSION,
@@ -249,10 +260,10 @@ export function everythingOf({ context }: Gathered<Context>, debts: readonly (De
     ...(cluster.backup ? { backups: backupStatus(context) } : {}),
     snapshots: localSnapshots(context).map(({ name, host, time, bytes }) => ({ name, host, time: new Date(time).toISOString(), bytes })),
     hosts: cluster.hosts.map((host, i) => {
-      const owed = debts[i];
+      const owed = pendingByHost[i];
       const error = unread.find((one) => one.host.name === host.name)?.error;
       const node = nodeOf(context, host);
-      // A host that could not be asked for its name may be a node under one that nobody here knows.
+      // A host whose name could not be read may be registered under a name that is unknown here.
       const told = nodes !== undefined && (error === undefined || knownName(context, host) !== undefined);
       return {
         name: host.name,
@@ -286,7 +297,7 @@ const notRead: OwnStatus = { versions: {}, units: [], summary: 'not read', certi
 
 function ownStatus(context: Context, host: Host): OwnStatus {
   const { states, inventory, now } = context;
-  const declared = declarations(asFarAsKnown(context), host);
+  const declared = declarations(withKnownHosts(context), host);
   const units = declared.flatMap(({ declaration: { unit } }) => {
     if (!unit) return [];
     const found = states[host.name]?.units[unit.name];

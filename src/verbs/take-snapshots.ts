@@ -13,8 +13,8 @@ const TIMEOUT_MS = 3 * 3_600_000;
 type Session = Pick<OpenCluster, 'runner' | 'emit' | 'stop'>;
 
 /**
- * Takes a local snapshot on every etcd member, one at a time, after a change that has made the earlier ones unusable. The change itself has succeeded, so a
- * member that fails is only a warning.
+ * Takes a local snapshot on every etcd member, one at a time, after a change that has made the earlier ones unusable. The change itself has
+ * succeeded, so a member that fails is only a warning.
  */
 export async function takeLocalSnapshots(open: Session, context: Context): Promise<void> {
   for (const { name: host } of etcdMembers(context.cluster).filter((member) => wasRead(context, member))) {

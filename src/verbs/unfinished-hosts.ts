@@ -7,14 +7,14 @@ import type { Gathered } from '../engine/pipeline.ts';
 import { plannedHosts, type Context } from '../phases/context/context.ts';
 import type { OpenCluster, Whom } from './open/cluster.ts';
 
-/** A first boot may bring a whole system up to date. */
+/** A first boot may update the whole operating system. */
 const MINUTES = 10;
 /** Milliseconds between attempts to reach a host that reboots. */
 const PAUSE = 2000;
-/** How a host answers that reboots. A refused login or another host key does not get better by waiting. */
+/** The errors that a rebooting host causes. Waiting does not fix a refused login or a changed host key. */
 const REBOOTS = ['REMOTE_CONNECTION_LOST', 'REMOTE_UNREACHABLE', 'REMOTE_TIMEOUT'];
 
-/** cloud-init writes its status when it begins and its result when it has ended, also where the last thing that it did was to order a reboot. */
+/** cloud-init writes status.json when it starts and result.json when it finishes, even if its last action was to request a reboot. */
 const UNTIL_FINISHED = `while [ -e /run/cloud-init/status.json ] && [ ! -e /run/cloud-init/result.json ] || [ "$(systemctl is-system-running)" = stopping ]; do
   sleep 0.5
 done`;
@@ -22,8 +22,8 @@ done`;
 type Opened = Pick<OpenCluster, 'gather' | 'runner' | 'skipCheck' | 'emit' | 'stop'>;
 
 /**
- * Reads the hosts as they are when cloud-init is done with them, be it after a reboot: names, disks and packages are others before. Where that takes longer than
- * ten minutes they are read as they are, and preflight refuses them. Throws as `open.gather`.
+ * Reads the hosts after cloud-init has finished, including any reboot, because it changes names, disks and packages. After ten minutes they
+ * are read as they are, and preflight refuses them. Throws as `open.gather`.
  */
 export async function gatherFinished(open: Opened, whom: Whom): Promise<Gathered<Context>> {
   const gathered = await open.gather(whom);

@@ -10,7 +10,7 @@ import { mtu } from '../checks/preflight/mtu.ts';
 import { nodeNetwork } from '../checks/preflight/node-network.ts';
 import { pathMtu } from '../checks/preflight/path-mtu.ts';
 import { reachability } from '../checks/preflight/reachability.ts';
-import { asFarAsKnown } from '../components/declare.ts';
+import { withKnownHosts } from '../components/declare.ts';
 import type { Cluster } from '../config/cluster.ts';
 import type { Facts } from '../facts/facts.ts';
 import type { OpenCluster } from './open/cluster.ts';
@@ -18,17 +18,21 @@ import { readAll } from './verify.ts';
 
 const checks = [clock, nodeNetwork, mtu, reachability, pathMtu];
 
-/** Of so many hosts all pairs are tried. Twice as many take 1.6 GB here, and nearly all the time for which hosts listen (measured). */
+/**
+ * All pairs are tested up to this many hosts. Twice as many take 1.6 GB on this machine and nearly all of the hosts'
+ * listening time (measured).
+ */
 const ALL_PAIRS = 300;
 
-/** Everything about the network between the hosts, whether a cluster is on them or not; changes nothing. */
+/** Tests the network between the hosts, with or without an installed cluster. Changes nothing. */
 export async function verifyNetwork(open: OpenCluster): Promise<NetworkReport> {
-  const { cluster, facts, versions, now, unread = [] } = await readAll(open);
+  const { cluster, providers, facts, versions, now, unread = [] } = await readAll(open);
   const { emit, runner, stop, skipCheck } = open;
   emit({ code: 'stage', stage: 'verify', detail: 'testing the network between the hosts' });
-  const known = asFarAsKnown({ cluster, facts, versions });
+  const known = withKnownHosts({ cluster, providers, facts, versions });
   const measured = await measureNetwork(networkNeeds({ ...known, some: cluster.hosts.length > ALL_PAIRS }), {
     cluster,
+    providers,
     facts,
     runner,
     stop,
@@ -49,7 +53,7 @@ export async function verifyNetwork(open: OpenCluster): Promise<NetworkReport> {
   return networkReport(measured, about);
 }
 
-/** The result of `slipway verify --network` for machines; a documented contract. */
+/** The machine-readable result of `slipway verify --network`; a documented contract. */
 export interface NetworkReport {
   apiVersion: typeof API_VERSION;
   kind: 'NetworkReport';
@@ -60,12 +64,12 @@ export interface NetworkReport {
   seconds: number;
   /** Nothing that is needed is blocked, and no finding is an error. */
   ok: boolean;
-  /** Every pair that was tried: one host needs something of the other, in this direction. */
+  /** Every tested pair of hosts, in the direction in which the connection is needed. */
   pairs: readonly {
     from: string;
     to: string;
     ports: readonly Pick<Passage, 'protocol' | 'port' | 'by' | 'state' | 'why'>[];
-    /** Bytes, as far as packets of full size were tried. */
+    /** In bytes. Present if full-size packets were tested. */
     size?: { needed: number; passed: number } | undefined;
   }[];
   /** Milliseconds by which a host's clock is ahead of the operator's; within one round trip. */

@@ -24,19 +24,19 @@ export interface ScheduledBackups {
   overdue: { host: string; time: number }[];
   /** Backups that were the newest in their destination and are no longer there. Known only where the destinations were inspected. */
   vanished: Written[];
-  /** Hosts that have no copy of the state directory for the keys that their backups are for. */
+  /** Hosts that have no copy of the state directory encrypted for the recipients of their backups. */
   behind: string[];
 }
 
 export const STATE_BEHIND = 'its copy of the state directory is encrypted for other recipients than its backups';
 
-/** Where it is, in words. */
+/** The location of a backup, for messages. */
 export const placeOf = ({ host, path }: { host: string; path: string }): string => `${path} ${path.startsWith('/') ? 'on' : 'by'} ${host}`;
 
 /** Whether every member writes backups of its own, and not just one member for all. */
 export const writesOnEveryMember = ({ backup }: Pick<Cluster, 'backup'>): boolean => backup?.to.includes(LOCAL_BACKUPS) === true;
 
-/** A backup that takes longer will not come to its end. */
+/** A backup that runs longer than this is considered stuck. */
 const HOURS = 6 * 3_600_000;
 /** For clock skew, and for a run that waits for etcd to start. */
 const GRACE = 15 * 60_000;
@@ -73,7 +73,7 @@ function destinationOf({ host, path }: Written): string {
   return directory === LOCAL_BACKUPS ? `${host}:${directory}` : directory;
 }
 
-/** What `printed` has of each host is what the probe printed there; undefined: it was not read. */
+/** `printed` returns the probe's output on a host, or undefined if the host was not read. */
 export function scheduledBackups(
   cluster: Pick<Cluster, 'hosts' | 'backup'>,
   { printed, now }: { printed(host: Host): string | undefined; now: number },
@@ -83,7 +83,7 @@ export function scheduledBackups(
     return text === undefined ? [] : [parseReport(host.name, { text, now })];
   });
   const written = newestFirst(reports.flatMap((report) => report.written));
-  // One from a clock that was far ahead would hide all others until then, and all failures.
+  // A backup dated far in the future by a wrong clock would hide all other backups and all failures until then.
   const credible = written.filter(({ time }) => time < now + HOURS);
   const last = credible[0] ?? written[0];
 
@@ -103,17 +103,17 @@ export function scheduledBackups(
   return { ...(last === undefined ? {} : { last }), failures, overdue, vanished, behind };
 }
 
-/** As the hosts were read last. */
+/** The scheduled backups as of the last time the hosts were read. */
 export const backupsFrom = ({ cluster, states, now }: Observed & { now: number }): ScheduledBackups =>
   scheduledBackups(cluster, { printed: ({ name }) => states[name]?.probes[BACKUP_PROBE.name], now });
 
-/** Prints `old` where backups take no copy of the state directory along that is from after the last step on their host. */
+/** Prints `old` if the state directory copy that backups include is missing, or older than the last step on the host. */
 export const STATE_COPY_PROBE = {
   name: 'state-copy',
   script: `[ ! -e ${TIMER_FILE} ] || for s_c in ${STATE_COPIES}/*.age; do [ -e "$s_c" ] && [ ! ${RECORD} -nt "$s_c" ] || echo old; done`,
 };
 
-/** Or one for other keys. */
+/** Whether a member's copy of the state directory is outdated, or encrypted for other recipients. */
 export const hasOldCopy = (observed: Observed & { now: number }): boolean =>
   backupsFrom(observed).behind.length > 0 ||
   observed.cluster.hosts.filter(isEtcdMember).some(({ name }) => observed.states[name]?.probes[STATE_COPY_PROBE.name]?.includes('old'));

@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { sh, type Shell } from '../base/quote.ts';
 import { KUBELET_IDENTITY } from '../components/kubelet.ts';
 
-/** Of a certificate that a component declares. */
+/** The name and path of a certificate that a component declares. */
 interface Placed {
   name: string;
   certificatePath: string;
@@ -12,10 +12,10 @@ interface Placed {
 export const certificatesProbe = (wanted: readonly Placed[]): Shell =>
   sh`awk 'FNR == 1 { print "@" FILENAME } /-BEGIN CERTIFICATE-/, /-END CERTIFICATE-/' /dev/null $(ls ${[...wanted.map(({ certificatePath }) => certificatePath), KUBELET_IDENTITY]} 2>/dev/null)`;
 
-/** A certificate as its host has it. */
+/** A certificate as found on its host. */
 export interface Held {
   path: string;
-  /** When it ends, in milliseconds since 1970; undefined: the file is not there, or is no certificate. */
+  /** The expiry, in milliseconds since 1970. Undefined if the file is missing or is not a certificate. */
   notAfter: number | undefined;
   /** For a certificate that the kubelet renews automatically: when it should have done so at the latest. */
   renewedBy?: number;
@@ -24,8 +24,8 @@ export interface Held {
 /** A kubelet renews its certificate after 70 to 90 percent of the lifetime (client-go, util/certificate/certificate_manager.go). */
 const KUBELET_RENEWS_BY = 0.9;
 
-/** The inverse of the probe. What the kubelet has renewed by itself takes the place of what it was given. */
-export function heldIn(printed: string): (certificate: Placed) => Held {
+/** Parses the probe's output. A certificate that the kubelet has renewed replaces its initial one. */
+export function parseHostCertificates(printed: string): (certificate: Placed) => Held {
   const texts = textsIn(printed);
   return ({ name, certificatePath }) => {
     const renewed = name === 'kubelet' ? firstIn(texts.get(KUBELET_IDENTITY)) : undefined;
@@ -35,11 +35,11 @@ export function heldIn(printed: string): (certificate: Placed) => Held {
   };
 }
 
-/** What the probe printed of each file, by path. */
+/** The probe's output for each file, by path. */
 export const textsIn = (printed: string): Map<string, string> =>
   new Map(printed.split(/^@/m).map((part) => [part.slice(0, part.indexOf('\n')), part]));
 
-/** When the first certificate in a text ends, in milliseconds since 1970; undefined: there is none. */
+/** The expiry of the first certificate in a text, in milliseconds since 1970. Undefined if there is none. */
 export function endOf(text = ''): number | undefined {
   const end = Date.parse(firstIn(text)?.validTo ?? '');
   return Number.isNaN(end) ? undefined : end;

@@ -1,24 +1,26 @@
 import { DATA } from '../components/etcd.ts';
 import { etcdMembers, servers } from '../components/topology.ts';
 import type { Cluster } from '../config/cluster.ts';
+import { UNRECORDED_PROVIDERS } from '../config/providers.ts';
 import { VAR } from '../engine/state.ts';
+import { installedProviders } from './installed-providers.ts';
 import { hasData } from './members.ts';
 import type { Observed } from './observed.ts';
-import { runningOn, type Running, type ToldFlag } from './running.ts';
+import { runningOn, type Running, type ReportedFlag } from './running.ts';
 
-/** What a host says that a field is, as a cluster file would have it. */
-interface Told {
+/** A field's value as a host reports it, in the form of the cluster file. */
+interface ReportedValue {
   value: string;
-  /** The flag or the file that has it, where it is one. */
+  /** The flag or file that the value comes from, if any. */
   source?: string;
 }
 
-/** A field of the cluster file that cannot change while the cluster lives. */
+/** A field of the cluster file that is immutable after installation. */
 export interface FixedField {
   field: string;
   wanted(cluster: Cluster): string;
-  /** By the daemons of a host; undefined: it has none that knows. */
-  told(running: Running, cluster: Cluster): Told | undefined;
+  /** The value according to a host's daemons. Undefined if none of them has it. */
+  told(running: Running, cluster: Cluster): ReportedValue | undefined;
   /** Why it cannot be changed, as the end of a sentence. */
   why: string;
   /** Nothing in etcd's data depends on it: a restore onto other hosts may change it. */
@@ -77,8 +79,8 @@ export const FIXED_FIELDS: readonly FixedField[] = [
   },
 ];
 
-/** `means`: the field's value where the flag is there at all. Default: the flag's. */
-function byFlag({ flags }: Running, flag: ToldFlag, means?: string): Told | undefined {
+/** `means`: the field's value whenever the flag is present. Default: the flag's value. */
+function byFlag({ flags }: Running, flag: ReportedFlag, means?: string): ReportedValue | undefined {
   const value = flags[flag];
   return value === undefined ? undefined : { value: means ?? value, source: `--${flag}` };
 }
@@ -87,23 +89,26 @@ const issuerOf = (domain: string): string => `https://kubernetes.default.svc.${d
 
 const ownIssuer = ({ components }: Cluster): string | undefined => components['kube-apiserver']?.args[ISSUER];
 
-/** Ours follows from the domain: another domain is one change, not two. */
+/** The default issuer is derived from the domain, so a changed domain is reported as one change, not two. */
 const ownOrDefault = (issuer: string | undefined, domain: string): string =>
   issuer === undefined || issuer === issuerOf(domain) ? 'the default' : issuer;
 
-/** Only control planes are asked. Their kubelet's file may have been edited: it counts where the issuer is not ours. */
-function domainOf({ flags: { [ISSUER]: issuer }, domain }: Running, cluster: Cluster): Told | undefined {
+/** Only control planes report the domain. Their kubelet's file may have been edited, so it is used only if the issuer is custom. */
+function domainOf({ flags: { [ISSUER]: issuer }, domain }: Running, cluster: Cluster): ReportedValue | undefined {
   if (issuer === undefined) return undefined;
   if (issuer.startsWith(issuerOf('')) && issuer !== ownIssuer(cluster)) return { value: issuer.slice(issuerOf('').length) };
   return domain === undefined ? undefined : { value: domain };
 }
 
-/** Where a member of etcd keeps what its data were made with: control planes may lose their units, or their disks, while the cluster lives on in them. */
+/**
+ * The file in which an etcd member records the immutable values of its data. The cluster survives in that data even if the control planes
+ * lose their units or disks.
+ */
 export const MADE_WITH = `${VAR}/made-with`;
 
 export const MADE_WITH_PROBE = { name: 'made-with', script: `[ ! -e ${MADE_WITH} ] || cat ${MADE_WITH}` };
 
-/** The text of that file: a line `FIELD=VALUE` for each. */
+/** The content of that file: one `FIELD=VALUE` line per field. */
 export const madeWithText = (observed: Observed): string =>
   Object.entries(fixedValues(observed))
     .map(([field, value]) => `${field}=${value}\n`)
@@ -111,24 +116,24 @@ export const madeWithText = (observed: Observed): string =>
 
 const LINE = /^([\w.-]+)=([\w .:/-]{1,300})$/;
 
-/** A line of another form counts as not there. */
-function recorded({ states }: Observed, host: string, field: string): Told | undefined {
+/** Malformed lines are ignored. */
+function recorded({ states }: Observed, host: string, field: string): ReportedValue | undefined {
   const lines = (states[host]?.probes[MADE_WITH_PROBE.name] ?? '').split('\n');
   const [, , value] = lines.map((line) => LINE.exec(line)).find((match) => match?.[1] === field) ?? [];
   return value === undefined ? undefined : { value, source: MADE_WITH };
 }
 
-export interface Witness extends Told {
+export interface Witness extends ReportedValue {
   host: string;
 }
 
 /**
- * Who tells what the cluster was made with: the daemons of control planes and members of etcd, and where none of them does, the records of members that
- * have data. No worker: one that lied would have every run refused, and its word kept in backups.
+ * The sources of a field's installed value: the daemons of control planes and etcd members or, if none reports it, the records of members
+ * that have data. Workers are not trusted: a false value would block every run, and be stored in backups.
  */
-export function witnessesOf(observed: Observed, { field, told }: FixedField): Witness[] {
+export function fixedFieldSources(observed: Observed, { field, told }: FixedField): Witness[] {
   const { cluster } = observed;
-  const from = (host: string, said: Told | undefined): Witness[] => (said ? [{ ...said, host }] : []);
+  const from = (host: string, said: ReportedValue | undefined): Witness[] => (said ? [{ ...said, host }] : []);
   const daemons = servers(cluster).flatMap(({ name }) => from(name, told(runningOn(observed, name), cluster)));
   if (daemons.length > 0) return daemons;
   return etcdMembers(cluster)
@@ -136,13 +141,27 @@ export function witnessesOf(observed: Observed, { field, told }: FixedField): Wi
     .flatMap(({ name }) => from(name, recorded(observed, name, field)));
 }
 
-/** By field, as a cluster file has them. */
+/** Values by field, in the form of the cluster file. */
 export type Values = Record<string, string>;
 
 const IN_DATA = FIXED_FIELDS.filter(({ ofHost }) => !ofHost);
 
-export const valuesIn = (cluster: Cluster): Values => Object.fromEntries(IN_DATA.map(({ field, wanted }) => [field, wanted(cluster)]));
+const PROVIDER = 'network.provider';
 
-/** What the cluster was made with. The file counts only where no host tells: it may have an edit that apply refuses. */
-export const fixedValues = (observed: Observed): Values =>
-  Object.fromEntries(IN_DATA.map((one) => [one.field, witnessesOf(observed, one)[0]?.value ?? one.wanted(observed.cluster)]));
+/** Defaults that are omitted from recorded values. */
+export const IMPLIED_VALUES: Values = { [PROVIDER]: UNRECORDED_PROVIDERS.network };
+
+export const valuesIn = (cluster: Cluster): Values => ({
+  ...Object.fromEntries(IN_DATA.map(({ field, wanted }) => [field, wanted(cluster)])),
+  [PROVIDER]: cluster.network.provider,
+});
+
+/** The values that the cluster was installed with. The cluster file is only a fallback, because it may have an edit that apply refuses. */
+export function fixedValues(observed: Observed): Values {
+  const { cluster } = observed;
+  const provider = servers(cluster).flatMap((host) => installedProviders(observed, host)?.network ?? [])[0] ?? cluster.network.provider;
+  return {
+    ...Object.fromEntries(IN_DATA.map((one) => [one.field, fixedFieldSources(observed, one)[0]?.value ?? one.wanted(cluster)])),
+    ...(provider === IMPLIED_VALUES[PROVIDER] ? {} : { [PROVIDER]: provider }),
+  };
+}

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import { qualifiedName } from '../kube/objects.ts';
 import type { Node } from './nodes.ts';
 import { matchesAffinity, placementSchema } from './placement.ts';
 
@@ -15,21 +16,20 @@ export const volumeSchema = z.object({
 });
 export type Volume = z.output<typeof volumeSchema>;
 
+export const podVolumesSchema = z
+  .array(
+    z.object({
+      name: z.string(),
+      emptyDir: z.object({ medium: z.string().optional() }).optional(),
+      ephemeral: z.object({}).optional(),
+      persistentVolumeClaim: z.object({ claimName: z.string() }).optional(),
+    }),
+  )
+  .default([]);
+
 export const podSchema = z.object({
   metadata: z.object({ namespace: z.string(), name: z.string() }),
-  spec: z.object({
-    nodeName: z.string(),
-    volumes: z
-      .array(
-        z.object({
-          name: z.string(),
-          emptyDir: z.object({ medium: z.string().optional() }).optional(),
-          ephemeral: z.object({}).optional(),
-          persistentVolumeClaim: z.object({ claimName: z.string() }).optional(),
-        }),
-      )
-      .default([]),
-  }),
+  spec: z.object({ nodeName: z.string(), volumes: podVolumesSchema }),
 });
 export type Pod = z.output<typeof podSchema>;
 
@@ -74,7 +74,7 @@ export function localDataOf({ leaving, staying, volumes, pods }: Storage): Local
   for (const pod of pods)
     for (const { name, persistentVolumeClaim, ephemeral: template } of pod.spec.volumes) {
       // Kubernetes names the claim of an ephemeral volume POD-VOLUME.
-      if (template) ephemeral.add(`${nameOf(pod)}-${name}`);
+      if (template) ephemeral.add(`${qualifiedName(pod)}-${name}`);
       if (!persistentVolumeClaim) continue;
       const claim = `${pod.metadata.namespace}/${persistentVolumeClaim.claimName}`;
       users.set(claim, [...(users.get(claim) ?? []), pod]);
@@ -89,17 +89,17 @@ export function localDataOf({ leaving, staying, volumes, pods }: Storage): Local
     // The data of a directory is on the node where its pod runs, whichever other nodes may mount the same path.
     const isDirectory = spec.hostPath !== undefined || spec.local !== undefined;
     const node = isPinned ? only.name : isDirectory ? using[0]?.spec.nodeName : undefined;
-    return node === undefined || ephemeral.has(key) ? [] : [{ kind: 'volume', node, name, claim, pods: using.map(nameOf), isPinned }];
+    return node === undefined || ephemeral.has(key)
+      ? []
+      : [{ kind: 'volume', node, name, claim, pods: using.map(qualifiedName), isPinned }];
   });
   return [...stranded, ...pods.flatMap(scratchOf)];
 }
-
-const nameOf = ({ metadata: { namespace, name } }: Pod): string => `${namespace}/${name}`;
 
 const holdsData = ({ spec, status }: Volume): boolean =>
   status?.phase === 'Bound' || (status?.phase === 'Released' && spec.persistentVolumeReclaimPolicy === 'Retain');
 
 function scratchOf(pod: Pod): ScratchVolumes[] {
   const names = pod.spec.volumes.filter(({ emptyDir, ephemeral }) => ephemeral ?? (emptyDir && !emptyDir.medium)).map(({ name }) => name);
-  return names.length === 0 ? [] : [{ kind: 'scratch', node: pod.spec.nodeName, pod: nameOf(pod), names }];
+  return names.length === 0 ? [] : [{ kind: 'scratch', node: pod.spec.nodeName, pod: qualifiedName(pod), names }];
 }

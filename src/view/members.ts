@@ -1,41 +1,40 @@
 import * as z from 'zod';
 import { SlipwayError } from '../base/errors.ts';
+import { once } from '../base/once.ts';
 import { scriptOf } from '../base/scripts.ts';
 import { list } from '../base/words.ts';
 import { DATA, ETCDCTL, HAS_SERVED, LOCAL_ETCDCTL } from '../components/etcd.ts';
 import { BIN, controlPlanes, etcdMembers, nodeAddress, servers } from '../components/topology.ts';
 import type { Host } from '../config/cluster.ts';
+import type { HostState } from '../engine/state.ts';
 import { readAnswer } from '../kube/answer.ts';
+import { parseMembers, type Member } from '../kube/etcd.ts';
 import type { Observed } from './observed.ts';
 
-/** A member as etcd itself lists it. */
-export interface Member {
-  id: string;
-  /** Empty until it has started for the first time. */
-  name: string;
-  peerUrl: string;
-  started: boolean;
-  learner: boolean;
-}
+export type { Member };
 
-/** Which restore from a backup a member has its data from; then a line `fresh` where no host had an API server, and `end` when that restore is over. */
+/**
+ * Names the backup restore that a member's data came from. It is followed by a line `fresh` if no host had an API server, and by `end` once
+ * that restore has finished.
+ */
 export const RESTORED_FROM = `${DATA}/restored-from`;
 
-/** Shell text for a member. */
+/** Shell text that marks the restore as finished on a member. */
 export const END_RESTORE = `echo end >>${RESTORED_FROM} && sync -d ${RESTORED_FROM}`;
 
 /** Where a restore puts the snapshot that it sends to a member. */
 export const SENT = `${DATA}/restore.db`;
 
-/** As its API server sees them on a control plane, and as it does itself on a host that has etcd alone. */
-const PRINT_MEMBERS = `s_list() { timeout 8 "$@" --dial-timeout=2s --command-timeout=5s member list -w simple 2>/dev/null | sed 's/^/member, /'; }
+/** Prints the etcd members: through the API server's endpoints on a control plane, and from the local member on an etcd-only host. */
+const PRINT_MEMBERS = `s_list() { timeout 8 "$@" --dial-timeout=2s --command-timeout=5s member list -w json 2>/dev/null | sed 's/^/members /'; }
 if [ -s /etc/kubernetes/pki/apiserver-etcd-client.key ]; then s_list ${ETCDCTL}
 elif [ -e ${BIN}/etcdctl ] && systemctl is-active --quiet etcd.service; then s_list ${LOCAL_ETCDCTL}; fi`;
 
 /**
- * Prints `data` on a host that has etcd's data, `gone` where there were some, `size BYTES` of them, and on a control plane or a member all members, when etcd answers;
- * `restored LINE` for each of RESTORED_FROM, `kept NAME` for data that a restore has put aside, `begun BYTES` for
- * what one that was stopped had sent or made, `deleted FILE` for what is missing of the data, and `NOSPACE` where etcd takes no more writes for want of space.
+ * Prints `data` if the host has etcd data, `gone` if it had some before, and `size BYTES` for the database. On a control plane or member
+ * where etcd responds, prints `members JSON`. Also prints `restored LINE` for each line of RESTORED_FROM, `kept NAME` for data that a
+ * restore has kept, `begun BYTES` for the leftovers of an interrupted restore, `deleted FILE` for missing data files, and `NOSPACE` if etcd
+ * rejects writes for lack of space.
  */
 export const MEMBERS_PROBE = {
   name: 'members',
@@ -49,7 +48,7 @@ ${scriptOf('view/etcd-files', { DATA, MARKER: HAS_SERVED })}
 ${PRINT_MEMBERS}`,
 };
 
-/** How many of so many voting members must be there for etcd to answer. */
+/** The number of voting members that etcd needs for a quorum. */
 export const quorumOf = (voters: number): number => Math.floor(voters / 2) + 1;
 
 export const peerUrl = (host: Host): string => `https://${nodeAddress(host)}:2380`;
@@ -60,24 +59,24 @@ const linesFrom = ({ states }: Pick<Observed, 'states'>, { name }: Host): string
 
 export const hasData = (observed: Pick<Observed, 'states'>, host: Host): boolean => linesFrom(observed, host).includes('data');
 
-/** Whether any member that was read has. */
+/** Whether any member that was read has data. */
 export const etcdHasData = (observed: Observed): boolean => etcdMembers(observed.cluster).some((host) => hasData(observed, host));
 
-/** Whether etcd takes no more writes: its quota is used up, or was and nobody has told it that there is room again. */
-export const lacksSpace = (observed: Pick<Observed, 'states'>, host: Host): boolean => linesFrom(observed, host).includes('NOSPACE');
+/** Whether etcd rejects writes: its quota is exhausted, or was and the alarm has not been cleared. */
+export const hasNoSpaceAlarm = (observed: Pick<Observed, 'states'>, host: Host): boolean => linesFrom(observed, host).includes('NOSPACE');
 
-/** Whether etcd had data on a host and has none: they are lost, or their disk is not mounted. */
+/** Whether a host had etcd data and now has none: the data is lost, or its disk is not mounted. */
 export const hasLostData = (observed: Pick<Observed, 'states'>, host: Host): boolean => linesFrom(observed, host).includes('gone');
 
-/** What is missing of the data that a host has. etcd goes on with files that were deleted, and says that it is well: what they hold is lost when it ends. */
-export const deletedOn = (observed: Pick<Observed, 'states'>, host: Host): ('database' | 'log')[] =>
+/** The missing data files of a host. etcd keeps running with deleted files and reports healthy, but their content is lost when it stops. */
+export const deletedEtcdFiles = (observed: Pick<Observed, 'states'>, host: Host): ('database' | 'log')[] =>
   (['database', 'log'] as const).filter((file) => linesFrom(observed, host).includes(`deleted ${file}`));
 
-/** Whether etcd can be restored from what a host has. */
+/** Whether etcd can be restored from this host's data. */
 export const hasDatabase = (observed: Pick<Observed, 'states'>, host: Host): boolean =>
-  hasData(observed, host) && !deletedOn(observed, host).includes('database');
+  hasData(observed, host) && !deletedEtcdFiles(observed, host).includes('database');
 
-/** The member that a host was, where it has nothing of it any more: that leaves etcd before the host is added again. */
+/** The etcd member of a host that has lost its data. It must be removed from etcd before the host is added again. */
 export const lostMember = (observed: Pick<Observed, 'states'>, host: Host, members: readonly Member[]): Member | undefined =>
   members.find((member) => member.peerUrl === peerUrl(host) && member.started && !hasData(observed, host));
 
@@ -87,11 +86,14 @@ export function dataSize(observed: Pick<Observed, 'states'>, host: Host): number
   return Number(bytes);
 }
 
-/** Bytes that a stopped restore has left on a host, and that the next one writes over. */
-export const begunSize = (observed: Pick<Observed, 'states'>, host: Host): number =>
+/** Bytes that an interrupted restore left on a host, which the next restore overwrites. */
+export const partialRestoreSize = (observed: Pick<Observed, 'states'>, host: Host): number =>
   linesFrom(observed, host).reduce((sum, line) => sum + Number(/^begun (\d{1,15})$/.exec(line)?.[1] ?? 0), 0);
 
-/** Seconds more that etcd gets to receive or load a database of so many bytes: 10 MiB in each, counted in whole GiB so that a plan stays the same while it grows. */
+/**
+ * Extra seconds for etcd to receive or load a database of this size, at 10 MiB per second. Counted in whole GiB, so that a plan stays the
+ * same while the database grows.
+ */
 export const secondsForData = (bytes: number): number => 100 * Math.floor(bytes / 2 ** 30);
 
 /** A restore from a backup. */
@@ -102,15 +104,15 @@ export interface Restore {
   ended: boolean;
 }
 
-/** The one that a host has its data from. */
+/** The restore that a host's data came from. */
 export function restoredFrom(observed: Pick<Observed, 'states'>, host: Host): Restore | undefined {
   const [name, ...more] = linesFrom(observed, host).flatMap((line) => /^restored ([\w-]{1,100})$/.exec(line)?.[1] ?? []);
   return name === undefined ? undefined : { name, fresh: more.includes('fresh'), ended: more.includes('end') };
 }
 
 /**
- * The one from which all members have their data, and of whose end none knows. Where a member lacks them, the others may have gone on with them, and with
- * other members: no data that are made of the snapshot now would fit.
+ * The restore that all members' data came from, if none has marked it finished. If a member lacks that data, the others may have moved on
+ * with new writes and other members, so data restored from the snapshot now would not match.
  */
 export function unfinishedRestore(observed: Observed): Restore | undefined {
   const all = etcdMembers(observed.cluster).map((host) => (hasDatabase(observed, host) ? restoredFrom(observed, host) : undefined));
@@ -118,35 +120,43 @@ export function unfinishedRestore(observed: Observed): Restore | undefined {
   return all.every((one) => one?.ended === false && one.name === first?.name) ? first : undefined;
 }
 
-/** What restores have put aside on a host, by its names there. */
+/** The names of the data directories that restores have kept on a host. */
 export const keptData = (observed: Pick<Observed, 'states'>, host: Host): string[] =>
   linesFrom(observed, host).flatMap((line) => /^kept (before-restore-[\w-]{1,40})$/.exec(line)?.[1] ?? []);
 
-/** All members, as etcd lists them to this control plane or member; none: it does not answer there, or is not there. Throws MEMBERS_REFUSED (refused). */
-export function membersFrom(observed: Pick<Observed, 'states'>, host: Host): Member[] {
-  return linesFrom(observed, host).flatMap((line) => {
-    const [kind, id = '', status, name = '', urls = '', , learner] = line.split(', ');
-    if (kind !== 'member') return [];
-    const peer = urls.split(',')[0]!;
-    refuseStrange(host, { id, name, url: peer });
-    return [{ id, name, peerUrl: peer, started: status === 'started', learner: learner === 'true' }];
-  });
+/**
+ * All members, as etcd lists them to this control plane or member. Empty if etcd is absent or does not respond there. Throws
+ * MEMBERS_REFUSED (refused).
+ */
+export function membersFrom(observed: Pick<Observed, 'states'>, host: Host): readonly Member[] {
+  const state = observed.states[host.name];
+  if (state === undefined) return [];
+  const members = listedIn(state);
+  if (members === undefined) throw membersRefused(host, 'its member list is not what etcdctl prints');
+  const invalid = members.find((member) => !isValid(member));
+  if (invalid) throw membersRefused(host, JSON.stringify({ id: invalid.id, name: invalid.name, url: invalid.peerUrl }).slice(0, 200));
+  return members;
 }
 
-/** All members, and the control plane that told. */
+const listedIn = once(({ probes }: HostState): Member[] | undefined => {
+  const json = /^members (.*)$/m.exec(probes[MEMBERS_PROBE.name] ?? '')?.[1];
+  return json === undefined ? [] : parseMembers(json);
+});
+
+/** All members, and the control plane that listed them. */
 export interface KnownMembers {
   by: Host;
   members: readonly Member[];
 }
 
-/** undefined: there is no etcd yet, or none that answers. */
+/** Undefined if etcd is not installed yet or does not respond. */
 export function knownMembers(observed: Observed): KnownMembers | undefined {
   return controlPlanes(observed.cluster)
     .map((by) => ({ by, members: membersFrom(observed, by) }))
     .find(({ members }) => members.length > 0);
 }
 
-/** Whether etcd has a host as a learner: that gives no snapshot, and answers few other questions. */
+/** Whether a host is an etcd learner, which serves no snapshots and few other requests. */
 export const isLearner = (observed: Observed, host: Host): boolean =>
   knownMembers(observed)?.members.some((member) => member.learner && member.peerUrl === peerUrl(host)) === true;
 
@@ -154,16 +164,17 @@ export const isLearner = (observed: Observed, host: Host): boolean =>
 export const votersOf = (observed: Observed): Host[] => etcdMembers(observed.cluster).filter((host) => !isLearner(observed, host));
 
 /**
- * Members that were given up in a restore, and start again, may be a majority among themselves: then there are two etcds, each with data of its own, and
- * nobody but the operator knows which is the cluster's. `views`: the members that etcd lists to each host that asks. undefined: there is one at most.
+ * Detects a split brain. Members that a restore abandoned may start again and form their own quorum. There are then two etcd clusters
+ * with different data, and only the operator knows which is the right one. `views`: the member list that each host sees. Undefined if
+ * there is at most one cluster.
  */
-export function splitOf(
+export function detectEtcdSplit(
   views: readonly { by: Host; peerUrls: readonly string[] }[],
 ): { message: string; host: string; hint: string } | undefined {
-  // Of one that was not read, not even the address may be known.
-  const told = views.filter(({ peerUrls }) => peerUrls.length > 0);
-  const serving = told.filter(({ by, peerUrls }) => peerUrls.includes(peerUrl(by))).map(({ by }) => by);
-  for (const { by, peerUrls } of told) {
+  // Skips hosts that were not read, whose address may be unknown.
+  const responses = views.filter(({ peerUrls }) => peerUrls.length > 0);
+  const serving = responses.filter(({ by, peerUrls }) => peerUrls.includes(peerUrl(by))).map(({ by }) => by);
+  for (const { by, peerUrls } of responses) {
     const apart = serving.filter((host) => !peerUrls.includes(peerUrl(host))).map(({ name }) => name);
     if (apart.length === 0) continue;
     return {
@@ -179,18 +190,19 @@ export function splitOf(
 
 /** Throws ETCD_SPLIT (refused). */
 export function refuseSplitEtcd(observed: Observed): void {
-  const split = splitOf(
+  const split = detectEtcdSplit(
     servers(observed.cluster).map((by) => ({ by, peerUrls: membersFrom(observed, by).map((member) => member.peerUrl) })),
   );
   if (split === undefined) return;
   throw new SlipwayError(split.message, { code: 'ETCD_SPLIT', category: 'refused', where: { host: split.host }, hint: split.hint });
 }
 
-/** They are named in commands on other hosts. One that is left out would be missing where the quorum is counted. */
-function refuseStrange({ name: host }: Host, member: { id: string; name: string; url: string }): void {
-  const known = /^[\da-f]{1,16}$/.test(member.id) && /^[\w.-]*$/.test(member.name) && /^https?:\/\/[\w.:[\]-]+$/.test(member.url);
-  if (known && URL.canParse(member.url)) return;
-  throw new SlipwayError(`${host} lists an invalid etcd member: ${JSON.stringify(member).slice(0, 200)}`, {
+/** Names and URLs go into commands on other hosts. An invalid member cannot be skipped, because it counts for the quorum. */
+const isValid = ({ name, peerUrl: url }: Member): boolean =>
+  /^[\w.-]*$/.test(name) && /^https?:\/\/[\w.:[\]-]+$/.test(url) && URL.canParse(url);
+
+function membersRefused({ name: host }: Host, what: string): SlipwayError {
+  return new SlipwayError(`${host} lists an invalid etcd member: ${what}`, {
     code: 'MEMBERS_REFUSED',
     category: 'refused',
     where: { host },
@@ -198,14 +210,14 @@ function refuseStrange({ name: host }: Host, member: { id: string; name: string;
   });
 }
 
-/** Prints whether each member answers, as JSON. */
+/** Prints the health of each member, as JSON. */
 export const MEMBER_HEALTH = `${ETCDCTL} --dial-timeout=2s --command-timeout=4s endpoint health --cluster -w json 2>/dev/null || :`;
 
 const healthSchema = z.array(z.object({ endpoint: z.url(), health: z.boolean(), error: z.string().optional() }));
 
 /**
- * Names of the members that answer, by what the control plane printed that told of them. `despiteAlarms`: also those of an etcd that has an alarm, such as NOSPACE;
- * etcdctl asks for alarms only when a member has answered with a quorum behind it.
+ * The names of the healthy members, from the output of the control plane that listed them. `despiteAlarms` also counts members with an
+ * alarm such as NOSPACE: etcdctl checks alarms only after a member has responded with a quorum.
  */
 export function healthyMembers({ by, members }: KnownMembers, printed: string, { despiteAlarms = false } = {}): Set<string> {
   const answers = printed.trim() === '' ? [] : readAnswer(by.name, printed, healthSchema);

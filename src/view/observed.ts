@@ -1,7 +1,7 @@
 import type { Cluster } from '../config/cluster.ts';
 import type { HostState } from '../engine/state.ts';
 
-/** What the views are made of: the hosts of the cluster file, and what was found on those that were read, by name. */
+/** The input of all views: the cluster, and the state of the hosts that were read, by name. */
 export interface Observed {
   cluster: Cluster;
   states: Readonly<Record<string, HostState>>;

@@ -4,7 +4,7 @@ import type { Node, Nodes } from './nodes.ts';
 const requirements = z.array(z.object({ key: z.string(), operator: z.string(), values: z.array(z.string()).default([]) })).default([]);
 const word = z.string().default('');
 
-/** What of a pod's spec says on which nodes it may run; `affinity`: what of nodeAffinity is required. */
+/** The fields of a pod's spec that restrict which nodes it may run on. `affinity` is the required part of nodeAffinity. */
 export const placementSchema = z.object({
   nodeSelector: z.record(z.string(), z.string()),
   affinity: z.object({ nodeSelectorTerms: z.array(z.object({ matchExpressions: requirements, matchFields: requirements })).optional() }),
@@ -12,9 +12,19 @@ export const placementSchema = z.object({
 });
 export type Placement = z.output<typeof placementSchema>;
 
+/** The same fields where a pod's spec has them. */
+export const podPlacementSchema = z.object({
+  nodeSelector: placementSchema.shape.nodeSelector.default({}),
+  affinity: z
+    .object({
+      nodeAffinity: z.object({ requiredDuringSchedulingIgnoredDuringExecution: placementSchema.shape.affinity.optional() }).optional(),
+    })
+    .optional(),
+  tolerations: placementSchema.shape.tolerations.default([]),
+});
+
 /**
- * Whether the scheduler would consider a node, whatever room it has and whichever pods are there.
- *
+ * Whether the scheduler would consider a node, ignoring its free resources and its other pods.
  * @see https://kubernetes.io/docs/concepts/scheduling-eviction/assign-pod-node/
  * @see https://kubernetes.io/docs/concepts/scheduling-eviction/taint-and-toleration/
  */
@@ -51,7 +61,7 @@ export function matchesAffinity({ nodeSelectorTerms }: Placement['affinity'], no
 }
 
 /** The names of the nodes that would take such a pod now. */
-export const placesFor = (placement: Placement, nodes: Nodes | undefined): string[] =>
+export const schedulableNodes = (placement: Placement, nodes: Nodes | undefined): string[] =>
   [...(nodes?.values() ?? [])]
     .filter((node) => node.ready === 'True' && !node.cordoned && canRunOn(placement, node))
     .map(({ name }) => name);

@@ -6,14 +6,17 @@ import type { HostState } from '../engine/state.ts';
 import type { Observed } from './observed.ts';
 import { isVersion } from './version.ts';
 
-/** The daemons whose version is Kubernetes' own. */
+/** The daemons that have the Kubernetes version. */
 const DAEMONS = ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubelet', 'kube-proxy'] as const;
-/** Those that have versions of their own. */
+/** The daemons that are versioned separately. */
 export const COMPANIONS = ['etcd', 'containerd', 'flanneld'] as const;
 type Daemon = (typeof DAEMONS)[number] | (typeof COMPANIONS)[number];
 
-/** What is fixed for the life of a cluster, or of a member of etcd, stands in these flags of these daemons, and so does the mode of kube-proxy. Another's flag of that name means something else. */
-const TOLD = {
+/**
+ * The flags that hold the immutable settings of a cluster or etcd member, and the kube-proxy mode, each with the daemons to read it from.
+ * On other daemons a flag of the same name means something else.
+ */
+const SOURCES = {
   'cluster-cidr': ['kube-controller-manager'],
   'node-cidr-mask-size': ['kube-controller-manager'],
   'service-cluster-ip-range': ['kube-apiserver', 'kube-controller-manager'],
@@ -24,21 +27,21 @@ const TOLD = {
   'initial-advertise-peer-urls': ['etcd'],
   'proxy-mode': ['kube-proxy'],
 } satisfies Record<string, Daemon[]>;
-export type ToldFlag = keyof typeof TOLD;
+export type ReportedFlag = keyof typeof SOURCES;
 
 /**
- * Prints `runs DAEMON VERSION` for what runs on the host, or is there to be started, and `flag DAEMON NAME=VALUE` as it was started with. A process
- * says it of itself: /proc has its program and its command line, whatever files were changed since.
+ * Prints `runs DAEMON VERSION` for each running or installed daemon, and `flag DAEMON NAME=VALUE` for the flags that it was started with. A
+ * running process is read from /proc, so later changes to files do not affect the result.
  */
 export const RUNNING_PROBE = {
   name: 'running',
-  script: scriptOf('view/running', { DAEMONS: [...DAEMONS, ...COMPANIONS], FLAGS: Object.keys(TOLD).join('|'), BIN }),
+  script: scriptOf('view/running', { DAEMONS: [...DAEMONS, ...COMPANIONS], FLAGS: Object.keys(SOURCES).join('|'), BIN }),
 };
 
-/** What the daemons of a host say of themselves. */
+/** The versions and settings of a host's daemons. */
 export interface Running {
   versions: Readonly<Partial<Record<Daemon, string>>>;
-  flags: Readonly<Partial<Record<ToldFlag, string>>>;
+  flags: Readonly<Partial<Record<ReportedFlag, string>>>;
   /** The name or address at which its kubelet reaches the API. */
   endpoint?: string | undefined;
   endpointPort?: number | undefined;
@@ -53,13 +56,13 @@ export interface Running {
 }
 
 const VERSION = new RegExp(`^runs (${[...DAEMONS, ...COMPANIONS].join('|')}) (\\d+\\.\\d+\\.\\d[0-9A-Za-z.+-]*)$`);
-const FLAGS = Object.entries(TOLD).map(([flag, daemons]) => new RegExp(`^flag (?:${daemons.join('|')}) (${flag})=([\\w.:/-]{1,300})$`));
+const FLAGS = Object.entries(SOURCES).map(([flag, daemons]) => new RegExp(`^flag (?:${daemons.join('|')}) (${flag})=([\\w.:/-]{1,300})$`));
 const ENDPOINT = /^endpoint ([\w.-]{1,253})(?::(\d{1,5}))?$/;
 const DOMAIN = /^domain ([\w.-]{1,253})$/;
 const BACKEND = /^backend ([\w-]{1,20})(?: (\d{1,5}))?$/;
 const API_AGE = /^api-age (\d{1,10})$/;
 
-/** The inverse of the probe; a line of another form counts as not there. */
+/** Parses the probe's output. Malformed lines are ignored. */
 const read = once(({ probes }: HostState): Running => {
   const lines = (probes[RUNNING_PROBE.name] ?? '').split('\n');
   const found = (form: RegExp): [string, string][] =>
@@ -67,9 +70,9 @@ const read = once(({ probes }: HostState): Running => {
       const [, key, value] = form.exec(line) ?? [];
       return key === undefined ? [] : [[key, value!] as [string, string]];
     });
-  const told = (form: RegExp): (string | undefined)[] => found(form)[0] ?? [];
+  const first = (form: RegExp): (string | undefined)[] => found(form)[0] ?? [];
   const number = (text: string | undefined): number | undefined => (text === undefined ? undefined : Number(text));
-  const [[endpoint, port], [domain], [backend, mtu], [apiAge]] = [told(ENDPOINT), told(DOMAIN), told(BACKEND), told(API_AGE)];
+  const [[endpoint, port], [domain], [backend, mtu], [apiAge]] = [first(ENDPOINT), first(DOMAIN), first(BACKEND), first(API_AGE)];
   const versions = Object.fromEntries(found(VERSION).filter(([, version]) => isVersion(version)));
   return {
     versions,
@@ -88,7 +91,7 @@ export function runningOn({ states }: Pick<Observed, 'states'>, host: string): R
   return state === undefined ? { versions: {}, flags: {} } : read(state);
 }
 
-/** Whose word counts for a daemon that not all hosts have. Control planes have an etcd in any case, for its etcdctl. */
+/** The hosts whose report counts, for daemons that not all hosts have. Control planes always have the etcd artifact, for etcdctl. */
 const HOSTS_OF: Readonly<Partial<Record<Daemon, (host: Host) => boolean>>> = {
   'kube-apiserver': isControlPlane,
   'kube-controller-manager': isControlPlane,
@@ -96,7 +99,7 @@ const HOSTS_OF: Readonly<Partial<Record<Daemon, (host: Host) => boolean>>> = {
   etcd: isServer,
 };
 
-/** The version of a daemon on each host that told one, and has it by its roles. */
+/** The version of a daemon on each host that reported one and has the daemon by its roles. */
 export const versionsOf = ({ cluster, states }: Observed, daemon: Daemon): { host: string; version: string }[] =>
   cluster.hosts.filter(HOSTS_OF[daemon] ?? (() => true)).flatMap(({ name }) => {
     const version = runningOn({ states }, name).versions[daemon];

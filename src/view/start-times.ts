@@ -5,8 +5,8 @@ import type { HostState } from '../engine/state.ts';
 const NAME = 'times';
 
 /**
- * Prints `SECONDS NAME` for the configuration files below `roots` and for the running units. systemd makes the link `invocation:UNIT` when it starts one
- * (unit_export_state_files in src/core/unit.c).
+ * Prints `SECONDS NAME` for the configuration files below `roots` and for the running units. systemd makes the link `invocation:UNIT` when
+ * it starts one (unit_export_state_files in src/core/unit.c).
  */
 export const timesProbe = (roots: readonly string[], units: readonly string[]): { name: string; script: Shell } => ({
   name: NAME,

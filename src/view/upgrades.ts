@@ -5,25 +5,25 @@ import type { Observed } from './observed.ts';
 import { runningOn, versionsOf } from './running.ts';
 import { isVersion } from './version.ts';
 
-/** Where a member of etcd keeps snapshots of before upgrades. */
+/** The directory in which an etcd member keeps pre-upgrade snapshots. */
 export const SNAPSHOTS = `${VAR}/before-upgrade`;
 
-/** The name of a snapshot says from which version of Kubernetes to which one the cluster went then. */
+/** A snapshot is named after the source and target Kubernetes versions of the upgrade. */
 export const snapshotName = ({ from, to }: Way): string => `${from}-to-${to}.db`;
 
-/** Prints the name of each, and when it was saved, in seconds since 1970. */
+/** Prints the name of each snapshot and when it was saved, in seconds since 1970. */
 export const UPGRADES_PROBE = {
   name: 'upgrades',
   script: `[ ! -d ${SNAPSHOTS} ] || find ${SNAPSHOTS}/ -maxdepth 1 -name '*.db' -printf '%f %Ts\\n'`,
 };
 
-/** A change of version that was begun. */
+/** A version change that was started. */
 export interface Way {
   from: string;
   to: string;
 }
 
-/** Where its snapshot is. */
+/** The pre-upgrade snapshot of a version change. */
 interface Snapshot extends Way {
   host: string;
   path: string;
@@ -31,7 +31,7 @@ interface Snapshot extends Way {
   saved: number;
 }
 
-/** In the order in which they were saved: their versions do not say which upgrade was the last. Only members of etcd have any. */
+/** In the order in which they were saved, because their versions do not show which upgrade was the last. Only etcd members have any. */
 export const snapshots = ({ cluster, states }: Observed): Snapshot[] =>
   etcdMembers(cluster)
     .flatMap(({ name: host }) =>
@@ -44,23 +44,23 @@ export const snapshots = ({ cluster, states }: Observed): Snapshot[] =>
     )
     .toSorted((a, b) => a.saved - b.saved);
 
-/** What was saved when a cluster of this version was about to get a newer one; undefined: nothing of that is left. */
+/** The snapshot that was saved before an upgrade from this version. Undefined if none is left. */
 export const snapshotOf = (observed: Observed, version: string): Snapshot | undefined =>
   snapshots(observed).findLast(({ from, to }) => from === version && semver.gt(to, from));
 
 /**
- * The versions that API servers and kubelets run, in ascending order. Several: an upgrade was stopped, or went on without a host. No worker is ever ahead of the
- * control planes: one that says so does not decide where the cluster goes.
+ * The versions that API servers and kubelets run, in ascending order. There are several if an upgrade was interrupted or skipped a host. A
+ * worker is never ahead of the control planes, so a newer version that one reports is ignored.
  */
 export function versionsRunning(observed: Observed): string[] {
-  const told = (['kube-apiserver', 'kubelet'] as const)
+  const reports = (['kube-apiserver', 'kubelet'] as const)
     .flatMap((daemon) => versionsOf(observed, daemon))
     .toSorted((a, b) => semver.compare(a.version, b.version));
   const [newest] = onControlPlanes(observed);
-  return [...new Set(told.map(({ version }) => version))].filter((version) => newest === undefined || semver.lte(version, newest));
+  return [...new Set(reports.map(({ version }) => version))].filter((version) => newest === undefined || semver.lte(version, newest));
 }
 
-/** The versions of their API servers and kubelets, in descending order. */
+/** The versions of the API servers and kubelets on control planes, in descending order. */
 const onControlPlanes = (observed: Observed): string[] =>
   controlPlanes(observed.cluster)
     .map(({ name }) => runningOn(observed, name).versions)
@@ -68,15 +68,15 @@ const onControlPlanes = (observed: Observed): string[] =>
     .toSorted(semver.rcompare);
 
 /**
- * What the cluster had before its last upgrade, which may have been stopped; what it has, when it was taken back already. `noted`: the version of the cluster
- * file, which an upgrade changes at its end. Undefined: nobody knows.
+ * The version before the last upgrade, which may be unfinished; or the current version if that upgrade was already rolled back. `noted` is
+ * the version in the cluster file, which an upgrade changes only at its end. Undefined if unknown.
  */
 export function versionBefore(observed: Observed, noted: string): string | undefined {
   const newest = versionsRunning(observed).at(-1);
   if (newest === undefined) return undefined;
   const last = snapshots(observed).findLast(({ from, to }) => (from === newest ? semver.gt(to, from) : to === newest));
-  // The snapshots may be lost with their host. A worker does not decide where the cluster goes.
+  // The snapshots may be lost with their host. Workers are not trusted to determine the rollback version.
   if (last === undefined) return [noted, ...onControlPlanes(observed)].find((version) => semver.lt(version, newest));
-  // Else its last upgrade was from here, and was put back or taken back.
+  // Otherwise the last upgrade started from this version, and was rolled back automatically or on request.
   return semver.lt(last.from, newest) ? last.from : newest;
 }

@@ -1,4 +1,4 @@
 import semver from 'semver';
 
-/** Whether what a host has told can be compared with versions: 01.2.3 and 1.2.3x only look so. */
+/** Whether a host's output is a valid semantic version. 01.2.3 and 1.2.3x are not. */
 export const isVersion = (text: string | undefined): text is string => semver.valid(text) !== null;

@@ -26,6 +26,6 @@ truncate -r ${`${GOOD}/${name}`} ${name} && chmod --reference=${`${GOOD}/${name}
 }
 
 /** Puts the program back. */
-export async function mend(lab: TestLab, { host, name, version }: Program): Promise<void> {
+export async function runRepair(lab: TestLab, { host, name, version }: Program): Promise<void> {
   await lab.on(host, sh`mv -f ${`${GOOD}/${name}`} ${`/opt/slipway/${name}/${version}/${name}`}`);
 }

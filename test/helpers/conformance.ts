@@ -6,7 +6,7 @@ import { defaultCacheDirectory } from '../../src/artifacts/directories.ts';
 import { compile } from '../../src/artifacts/go/build.ts';
 import { recipeOf } from '../../src/artifacts/go/recipes.ts';
 import { findToolchain } from '../../src/artifacts/go/toolchain.ts';
-import { ownArchitecture } from '../../src/artifacts/help.ts';
+import { localArchitecture } from '../../src/artifacts/help.ts';
 import type { TestLab } from './lab.ts';
 
 /** Of upstream's conformance specs those that take seconds, and need no image but those that every node has: by a part of their names. */
@@ -77,7 +77,7 @@ async function upstreamTests(version: string): Promise<string> {
   const program = join(defaultCacheDirectory(), 'conformance', version, 'e2e.test');
   if (existsSync(program)) return program;
   await mkdir(dirname(program), { recursive: true });
-  const arch = ownArchitecture()!;
+  const arch = localArchitecture()!;
   const directory = await mkdtemp(`${program}-`);
   const build = { ...recipeOf({ name: 'kubectl', version, arch }).go[0]!, packages: { e2e: 'k8s.io/kubernetes/test/e2e' } };
   try {

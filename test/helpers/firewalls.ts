@@ -2,9 +2,9 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { execa } from 'execa';
-import { keptImage } from '../../src/artifacts/catalogue.ts';
+import { pinnedImageTag } from '../../src/artifacts/catalog.ts';
 import { quote } from '../../src/base/quote.ts';
-import { BOOT_UNIT_FILE, LET_IN } from '../../src/components/forwarding.ts';
+import { BOOT_UNIT_FILE, APPLY_FIREWALL_RULES } from '../../src/components/forwarding.ts';
 import { KUBECTL } from '../../src/components/topology.ts';
 import { powerOff, powerOn } from '../../src/lab/index.ts';
 import { requireRecord } from '../../src/lab/record.ts';
@@ -46,7 +46,7 @@ const FIREWALLED = `{ ${FINGERPRINT}
 const OWN_RELOAD = `set -e
 systemctl stop slipway-forwarding
 was=$(systemctl show -P InvocationID kube-proxy)
-iptables -w -N CANARY && echo other >/run/slipway/firewalld && ${LET_IN}
+iptables -w -N CANARY && echo other >/run/slipway/firewalld && ${APPLY_FIREWALL_RULES}
 until [ -z "$(systemctl show -P Job kube-proxy)" ]; do sleep 0.2; done
 iptables -w -X CANARY 2>/dev/null || [ "$(systemctl show -P InvocationID kube-proxy)" != "$was" ]
 systemctl start slipway-forwarding`;
@@ -97,7 +97,7 @@ function withHostPort(node: string): string {
   const annotations = { result: ',"result":{', capabilityArgs: ',"capabilityArgs":{"portMappings":[{}]}\\n' };
   const metadata = { name: `ingress-${node}`, namespace: 'kube-system', labels: { app: 'ingress' }, annotations };
   const ports = [{ containerPort: 1053, hostPort: HOST_PORT }];
-  const container = { name: 'server', image: keptImage('image-coredns'), command: ['/coredns', '-dns.port', '1053'], ports };
+  const container = { name: 'server', image: pinnedImageTag('image-coredns'), command: ['/coredns', '-dns.port', '1053'], ports };
   return JSON.stringify({ apiVersion: 'v1', kind: 'Pod', metadata, spec: { nodeName: node, containers: [container] } });
 }
 
@@ -163,7 +163,7 @@ export function firewallTests(name: string, release: string, roles: Readonly<Rec
     expect(await callAll(3000)).toEqual(hosts.map(() => 'rejected'));
 
     // A node of an earlier release has another script and no boot unit.
-    await lab.on('w-2', `rm ${BOOT_UNIT_FILE}; echo >>${LET_IN}`);
+    await lab.on('w-2', `rm ${BOOT_UNIT_FILE}; echo >>${APPLY_FIREWALL_RULES}`);
     const { exitCode, stderr } = await lab.slipway('apply', '--yes');
     expect([exitCode, stderr]).toEqual([5, expect.stringMatching(/(?=[^]*NODE_PORTS_IN_USE)(?=[^]*kube-system\/web: 30181)/)]);
 
@@ -190,7 +190,7 @@ export function firewallTests(name: string, release: string, roles: Readonly<Rec
     await lab.on(host, `timeout 60 sh -c ${quote(`until ${LEADS_TO_POD}; do sleep 0.2; done`)}`);
     await call(host, HOST_PORT);
     await lab.on('cp-1', `${KUBECTL} -n kube-system delete pod ingress-${host}`);
-    await lab.on(host, `${LET_IN} && ! ${LEADS_TO_POD}`);
+    await lab.on(host, `${APPLY_FIREWALL_RULES} && ! ${LEADS_TO_POD}`);
   });
 
   test('let it through after all hosts lost their power', async () => {

@@ -52,7 +52,7 @@ echo "$n hands"`;
 }
 
 /** Both hosts are touched, and one repair later everything is as it was left. */
-export async function mended(lab: TestLab, hands: Hands): Promise<void> {
+export async function repaired(lab: TestLab, hands: Hands): Promise<void> {
   for (const host of ['cp-1', 'w-1']) expect(await lab.on(host, handsOn(hands))).toMatch(/^[1-9]\d+ hands$/);
   expect((await lab.slipway('status', '--drift')).exitCode).toBe(2);
   if (hands.killedAfter !== undefined) expect(await killedAt(lab, ['repair', '--yes'], afterSteps(hands.killedAfter))).toBe('SIGKILL');

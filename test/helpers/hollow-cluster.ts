@@ -22,7 +22,8 @@ export interface HollowCluster {
   /** This machine as a control plane: kubectl in its scripts is the real one, and asks this API server. */
   observer: Runner;
   /** Returns the API server's answer, and throws its refusal. A PATCH merges. */
-  ask(method: 'GET' | 'POST' | 'PATCH', path: string, body?: object): Promise<string>;
+  ask(method: 'GET' | 'POST' | 'PATCH' | 'DELETE', path: string, body?: object): Promise<string>;
+  etcdUrl: string;
   /** Pods whose kubelet refuses to give their logs. */
   mute: Set<string>;
   stop(): Promise<void>;
@@ -77,7 +78,7 @@ export async function hollowCluster(nodes: readonly string[]): Promise<HollowClu
       daemonEndpoints: { kubeletEndpoint: { Port: (kubelet.address() as AddressInfo).port } },
     };
     await Promise.all(nodes.map((name) => ask('POST', '/api/v1/nodes', { metadata: { name }, status })));
-    return { observer: await observerIn(directory, { server: daemons.server, token }), ask, mute, stop };
+    return { observer: await observerIn(directory, { server: daemons.server, token }), ask, etcdUrl: daemons.store, mute, stop };
   } catch (error) {
     await stop();
     throw error;
@@ -85,7 +86,7 @@ export async function hollowCluster(nodes: readonly string[]): Promise<HollowClu
 }
 
 /** `ended` rejects with the words of the first that ends. */
-async function startDaemons(cwd: string): Promise<{ server: string; ended: Promise<unknown>; stop(): Promise<unknown> }> {
+async function startDaemons(cwd: string): Promise<{ server: string; store: string; ended: Promise<unknown>; stop(): Promise<unknown> }> {
   const [etcd, apiServer] = [await binaryOf('etcd', NEW), await binaryOf('kube-apiserver', NEW)];
   const [clients, port] = await Promise.all([freePort(), freePort()]);
   const store = `http://127.0.0.1:${clients}`;
@@ -102,7 +103,7 @@ async function startDaemons(cwd: string): Promise<{ server: string; ended: Promi
     for (const daemon of running) daemon.kill('SIGKILL');
     return Promise.allSettled(running);
   };
-  return { server: `https://127.0.0.1:${port}`, ended, stop };
+  return { server: `https://127.0.0.1:${port}`, store, ended, stop };
 }
 
 async function observerIn(directory: string, { server, token }: { server: string; token: string }): Promise<Runner> {

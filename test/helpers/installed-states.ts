@@ -3,12 +3,16 @@ import { sha256Of } from '../../src/base/digest.ts';
 import { groupBy } from '../../src/base/group.ts';
 import { declarations } from '../../src/components/declare.ts';
 import type { Host } from '../../src/config/cluster.ts';
+import { taintText } from '../../src/config/taints.ts';
 import { makePlan, wantedDigest } from '../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../src/engine/state.ts';
 import { OPERATOR, type Step } from '../../src/engine/step.ts';
-import { ENDPOINT_PROBE } from '../../src/phases/api-endpoint.ts';
 import type { Context } from '../../src/phases/context/context.ts';
+import { ENDPOINT_PROBE } from '../../src/providers/endpoint/node-local/steps.ts';
+import { setNodeSettings, type NodeSettingsChange } from '../../src/phases/tasks/node-settings.ts';
 import { MEMBERS_PROBE } from '../../src/view/members.ts';
+import { NODES_PROBE, type NodeSettings } from '../../src/view/nodes.ts';
+import { nodesProbe, settingLines } from './node-lines.ts';
 
 /** Every host as the plan leaves it, where everything was issued and fetched. The suite areas/install/install holds it against real hosts. */
 export function installedStates(known: Context): Record<string, HostState> {
@@ -89,7 +93,7 @@ function carryOut(action: Step['action'], state: Changing<HostState>): void {
       state.commands.push(...action.provides);
       return;
     case 'artefact':
-      state.artefacts[`${action.name}/${action.version}`] = action.digest ?? '';
+      state.artifacts[`${action.name}/${action.version}`] = action.digest ?? '';
       return;
     case 'unit':
       state.units[action.name] = { loaded: true, enabled: true, active: 'active', needsReload: false, restarts: 0, digest: action.digest };
@@ -98,6 +102,17 @@ function carryOut(action: Step['action'], state: Changing<HostState>): void {
     case 'script':
       if (action.done) state.probes[action.done.probe] = [state.probes[action.done.probe] ?? '', ...action.done.lines].join('\n');
       return;
+    case 'local':
+      if (action.task === setNodeSettings.name) {
+        const lines = (action.each ?? []).flatMap((name) => settingLines(name, settingsOf(action.parameters as NodeSettingsChange)));
+        state.probes[NODES_PROBE.name] = nodesProbe([state.probes[NODES_PROBE.name] ?? '', ...lines].join('\n'));
+      }
+      return;
     default:
   }
 }
+
+const settingsOf = ({ labels, taints }: NodeSettingsChange): NodeSettings => ({
+  labels: Object.entries(labels).flatMap(([key, value]) => (value === null ? [] : [`${key}=${value}`])),
+  taints: taints.set.map((taint) => taintText(taint as Parameters<typeof taintText>[0])),
+});

@@ -1,4 +1,4 @@
-import { OBSERVER_LABEL } from '../../src/checks/verify/trial-script.ts';
+import { OBSERVER_LABEL } from '../../src/checks/verify/smoke-test-objects.ts';
 import type { TestLab } from './lab.ts';
 import { helperScript } from './scripts.ts';
 

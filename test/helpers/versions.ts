@@ -1,6 +1,6 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { newestPatches } from '../../src/artifacts/catalogue.ts';
+import { newestPatches } from '../../src/artifacts/catalog.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../src/config/schema.ts';
 import type { TestLab } from './lab.ts';
 

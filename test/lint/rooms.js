@@ -12,13 +12,38 @@ export const rooms = {
   pki: { values: ['base', 'formats', 'config', 'engine'] },
   artifacts: { values: ['base', 'formats', 'config', 'engine'] },
   backup: { values: ['base', 'formats', 'artifacts', 'pki'] },
-  // The catalogue is a table: names of images stand in no second place.
-  components: { values: ['base', 'formats', 'config'], types: ['facts', 'pki', 'artifacts'], files: ['src/artifacts/catalogue.ts'] },
+  // The catalog is a table: names of images stand in no second place.
+  components: {
+    values: ['base', 'formats', 'config'],
+    types: ['facts', 'pki', 'artifacts'],
+    files: ['src/artifacts/catalog.ts', 'src/addons/components.ts'],
+  },
   kube: { values: ['base', 'components'], types: ['remote'] },
   view: { values: ['base', 'config', 'engine', 'components', 'kube'] },
-  phases: { values: ['base', 'formats', 'config', 'remote', 'engine', 'facts', 'pki', 'artifacts', 'components', 'kube', 'view'] },
-  checks: { values: ['base', 'config', 'remote', 'engine', 'facts', 'pki', 'artifacts', 'components', 'kube', 'view'] },
-  playbooks: { values: ['phases', 'checks', 'engine'], types: ['verbs'], files: ['src/verbs/guards/', 'src/verbs/verifications.ts'] },
+  addons: { values: ['base', 'formats', 'config', 'engine', 'artifacts', 'components', 'kube', 'view'], types: ['remote', 'facts', 'pki'] },
+  phases: {
+    values: ['base', 'formats', 'config', 'remote', 'engine', 'facts', 'pki', 'artifacts', 'components', 'kube', 'view', 'addons'],
+  },
+  checks: {
+    values: [
+      'base',
+      'formats',
+      'config',
+      'remote',
+      'engine',
+      'facts',
+      'pki',
+      'artifacts',
+      'components',
+      'kube',
+      'view',
+      'addons',
+      'phases',
+    ],
+  },
+  // Above phases and checks, which define what a provider is and get the list of providers through their context.
+  providers: { values: ['base', 'formats', 'config', 'engine', 'facts', 'artifacts', 'components', 'kube', 'view', 'phases', 'checks'] },
+  playbooks: { values: ['phases', 'checks', 'providers', 'engine'] },
   lab: { values: ['base', 'formats', 'config'] },
   verbs: {
     values: [
@@ -34,8 +59,10 @@ export const rooms = {
       'components',
       'kube',
       'view',
+      'addons',
       'phases',
       'checks',
+      'providers',
       'playbooks',
     ],
   },
@@ -51,8 +78,10 @@ export const rooms = {
       'backup',
       'components',
       'view',
+      'addons',
       'phases',
       'checks',
+      'providers',
       'playbooks',
       'verbs',
       'lab',
@@ -81,23 +110,26 @@ export const packageRooms = {
 
 /** What computes and does nothing else: the same inputs give the same plan. */
 const pure = [
-  /^src\/base\/(api-version|digest|errors|group|http-get|json|once|quote|redact|resolver|time|words)\.ts$/,
+  /^src\/base\/(api-version|digest|errors|group|http-get|interleave|json|once|quote|redact|resolver|time|words)\.ts$/,
   /^src\/config\//,
   /^src\/formats\//,
   /^src\/components\//,
   /^src\/kube\//,
+  /^src\/addons\//,
   /^src\/view\//,
   /^src\/phases\//,
-  /^src\/verbs\/guards\//,
+  /^src\/providers\//,
+  /^src\/checks\/guards\//,
   /^src\/checks\/(check|some-of)\.ts$/,
   /^src\/checks\/preflight\//,
-  /^src\/checks\/network\/(needs|fold|station)\.ts$/,
+  /^src\/checks\/verify\/(health|verify)\.ts$/,
+  /^src\/checks\/network\/(needs|fold|probe-agent)\.ts$/,
   /^src\/engine\/(step|phase|plan|order|state|expectation)\.ts$/,
   /^src\/engine\/actions\//,
   /^src\/facts\/os\//,
   /^src\/facts\/facts\.ts$/,
   /^src\/pki\/(types|status|rotation)\.ts$/,
-  /^src\/artifacts\/(types|catalogue|digest|locked|package-names|progress-text)\.ts$/,
+  /^src\/artifacts\/(types|addon-artifacts|catalog|digest|locked|package-names|progress-text)\.ts$/,
 ];
 
 /** Gives what the program itself has in files: that is as fixed as its code. */
@@ -105,9 +137,11 @@ const fixed = /^src\/base\/scripts\.ts$/;
 
 /** The parts of pure rooms that read files or hosts: what is read there is passed in elsewhere. */
 const impure = [
+  /^src\/providers\/index\.ts$/,
+  /^src\/addons\/(kustomize|charts\/(access|artifacts|images|load|package|pull|tools))\.ts$/,
   /^src\/config\/(load|paths|parse|replace)\.ts$/,
-  /^src\/phases\/context\/(gather|operator)\.ts$/,
-  /^src\/verbs\/guards\/(bundle|left-out|live-nodes|lock|preflight|quorum|rehearsal)\.ts$/,
+  /^src\/phases\/context\/(gather|read-hosts?|build-context|operator|pending-work)\.ts$/,
+  /^src\/checks\/guards\/(bundle|skipped-hosts|live-nodes|lock|preflight|quorum|rehearsal)\.ts$/,
 ];
 
 export function isPure(file) {

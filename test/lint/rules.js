@@ -3,6 +3,7 @@ import { isBuiltin } from 'node:module';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isOpenToPure, isPure, packageRooms, roomOf, rooms } from './rooms.js';
+import { generic } from './generic.js';
 import { longText } from './long-text.js';
 import { exceptions, rawParts } from './shell.js';
 
@@ -104,7 +105,7 @@ const circlesRule = {
   },
 };
 
-const pureBuiltins = new Set(['path', 'path/posix', 'util', 'buffer', 'url', 'assert']);
+const pureBuiltins = new Set(['path', 'path/posix', 'util', 'buffer', 'url', 'assert', 'zlib']);
 /** Of node:crypto only what gives the same for the same bytes. */
 const pureCrypto = new Set(['createHash', 'hash', 'createHmac', 'X509Certificate', 'timingSafeEqual']);
 const impurePackages = new Set(['execa', 'node-ssh', 'ssh2', 'zx', '@inquirer/core', 'inquirer', 'listr2', 'commander', '@peculiar/x509']);
@@ -204,4 +205,4 @@ const shellRule = {
   },
 };
 
-export default { rules: { rooms: roomsRule, circles: circlesRule, pure: pureRule, shell: shellRule, 'long-text': longText } };
+export default { rules: { rooms: roomsRule, circles: circlesRule, pure: pureRule, shell: shellRule, 'long-text': longText, generic } };

@@ -9,20 +9,8 @@ export const exceptions = {
     why: 'Commands for people to read.',
     raw: ['several(firewalld)', "what.map((one) => one.replace(/^(\\w+) port (\\d+).*/, '--add-port=$2/$1')).join(' ')"],
   },
-  'src/checks/verify/trial-script.ts': { why: 'What the checks have their `work` print.', raw: ['text'] },
   'src/engine/batch.ts': { why: 'Put together step by step, each of which is looked at.', raw: ["script.join('')", 'text'] },
   'src/engine/state.ts': { why: 'Probes, which are declared as `Shell`.', raw: ['text'] },
-  'src/phases/steps/manifests.ts': {
-    why: 'Manifests of ours in here-documents: the text of a template, and as JSON the ConfigMap that has its digest.',
-    raw: [
-      'text',
-      'record({ [name]: digest })',
-      'record()',
-      'end',
-      "filledIn === undefined ? `'${end}'` : end",
-      "hopeless.map((pattern) => pattern.replace(/[^*]+/g, (words) => quote(words))).join(' | ')",
-    ],
-  },
 };
 
 /** What no sentence has: a template with it is shell text. */
@@ -123,7 +111,7 @@ function part(node, context) {
 
 const isWithin = (node, outer) => node.getSourceFile() === outer.getSourceFile() && node.pos >= outer.pos && node.end <= outer.end;
 
-const keeping = new Set([
+const KEEPS_QUOTING = new Set([
   'concat',
   'filter',
   'flat',
@@ -153,7 +141,7 @@ function call(node, context) {
   if (!ts.isPropertyAccessExpression(expression)) return true;
   const { name, expression: of } = expression;
   if (['JSON', 'Object'].includes(of.getText())) return some(given);
-  if (name.text !== 'map' && name.text !== 'flatMap') return !keeping.has(name.text) || part(of, context) || some(given);
+  if (name.text !== 'map' && name.text !== 'flatMap') return !KEEPS_QUOTING.has(name.text) || part(of, context) || some(given);
   const [change] = given;
   if (change.getText() === 'quote') return false;
   const made = ts.isIdentifier(change) ? functionOf(change, context.checker) : change;

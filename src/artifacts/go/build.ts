@@ -5,15 +5,16 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { writeStream } from '../files.ts';
 import { ociArchive } from '../oci.ts';
+import { architectureOf } from '../platform.ts';
 import { bytesOf, bytesOfFile } from '../tar.ts';
-import type { Architecture, Artefact } from '../types.ts';
+import type { Architecture, Artifact } from '../types.ts';
 import { goModFor, goVersionOf, satisfies } from './go-mod.ts';
 import type { CBuild, GoBuild, ImageRecipe } from './recipes.ts';
 import { compilerFor, goTooOld, run, type Toolchain } from './toolchain.ts';
 
-/** Where and with what one build happens. */
+/** The working directory and tools of one build. */
 export interface Bench {
-  /** Empty. */
+  /** An empty directory. */
   directory: string;
   arch: Architecture;
   toolchain: Toolchain;
@@ -22,7 +23,7 @@ export interface Bench {
   onCompiled?: ((packages: number) => void) | undefined;
 }
 
-/** File name to path of what was built. Throws as `run` does. */
+/** Builds the binaries, and returns their paths by file name. Throws like `run`. */
 export async function buildGo(build: GoBuild, bench: Bench): Promise<Record<string, string>> {
   const out = await compile(['build'], build, bench);
   const outputs: Record<string, string> = {};
@@ -33,7 +34,7 @@ export async function buildGo(build: GoBuild, bench: Bench): Promise<Record<stri
   return outputs;
 }
 
-/** Runs a command of `go` that makes programs of packages, and returns the directory that they are in. Throws as `run` does. */
+/** Runs a `go` command that compiles packages into binaries, and returns the output directory. Throws like `run`. */
 export async function compile(command: readonly string[], build: GoBuild, bench: Bench): Promise<string> {
   const module = await downloadModule(build, bench);
   await writeFile(join(bench.directory, 'go.mod'), goModFor(build, await readFile(module.GoMod, 'utf8')));
@@ -50,7 +51,7 @@ export async function compile(command: readonly string[], build: GoBuild, bench:
       '-mod=mod',
       '-trimpath',
       '-buildvcs=false',
-      // What the linker is told to drop need not be made.
+      // Skip generating the debug information that the linker would strip.
       '-gcflags=all=-dwarf=false',
       '-tags',
       build.tags.join(','),
@@ -63,8 +64,9 @@ export async function compile(command: readonly string[], build: GoBuild, bench:
     cwd: bench.directory,
     env: {
       ...bench.toolchain.env,
-      ...collectingSeldom(),
+      ...gcSettings(),
       GOARCH: bench.arch,
+      ...(build.os ? { GOOS: build.os } : {}),
       CGO_ENABLED: build.cgo === 'static' ? '1' : '0',
       ...(build.cgo === 'static' ? { CC: compilerFor(bench.arch, bench.toolchain) } : {}),
     },
@@ -74,10 +76,10 @@ export async function compile(command: readonly string[], build: GoBuild, bench:
   return out;
 }
 
-/** Compilers, one for each processor, may fill half of the machine's memory before they hurry to free it: https://go.dev/doc/gc-guide */
-function collectingSeldom(): Record<string, string> {
+/** Lets the compilers, one per CPU, use half of the machine's memory before collecting garbage aggressively: https://go.dev/doc/gc-guide */
+function gcSettings(): Record<string, string> {
   const bytes = Math.floor(totalmem() / 2 / availableParallelism());
-  // The linker of an API server holds that much, and would do little but collect.
+  // Linking kube-apiserver needs about 3 GiB, so with a lower limit the linker would spend its time collecting garbage.
   return bytes < 3 * 2 ** 30 ? {} : { GOGC: '400', GOMEMLIMIT: String(bytes) };
 }
 
@@ -109,11 +111,11 @@ export async function buildC(build: CBuild, bench: Bench): Promise<string> {
 }
 
 /** Writes the OCI archive next to the binary and returns its path. */
-export async function writeImage(recipe: ImageRecipe, { arch }: Artefact, binary: string): Promise<string> {
+export async function writeImage(recipe: ImageRecipe, artifact: Artifact, binary: string): Promise<string> {
   const directories = Object.entries(recipe.directories ?? {}).map(([name, mode]) => ({ name: `${name}/`, mode }));
   const archive = await ociArchive({
     reference: recipe.reference,
-    arch,
+    arch: architectureOf(artifact),
     user: recipe.user,
     entrypoint: [`/${recipe.binary}`],
     exposedPorts: recipe.exposedPorts,

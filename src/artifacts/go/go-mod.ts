@@ -1,9 +1,9 @@
 import type { GoBuild } from './recipes.ts';
 
 /**
- * The go.mod from which `build` is made. What counts only in a main module is taken over from the upstream go.mod: language version,
- * godebug and replace directives. Directories exist only in the upstream repository: those in ./staging become the published modules of
- * the same release, for others the version that is required anyway is the published one.
+ * Generates the go.mod for `build`. Directives that apply only in a main module are copied from the upstream go.mod: go, godebug and
+ * replace. Directory replacements work only in the upstream repository, so those in ./staging become the published modules of the same
+ * release. The others are dropped, because the version already required is the published one.
  */
 export function goModFor(build: Pick<GoBuild, 'module' | 'version' | 'require'>, upstream: string): string {
   const lines = directives(upstream);
@@ -26,7 +26,7 @@ export function goModFor(build: Pick<GoBuild, 'module' | 'version' | 'require'>,
     .concat('\n');
 }
 
-/** The language version that a go.mod asks for; `1.16` where it does not say, as Go itself assumes. */
+/** The language version in a go.mod. Defaults to `1.16`, as in Go itself. */
 export function goVersionOf(mod: string): string {
   return directives(mod).find(([verb]) => verb === 'go')?.[1] ?? '1.16';
 }
@@ -47,7 +47,7 @@ function block(verb: string, lines: readonly string[]): string {
   return `${verb} (\n${lines.map((line) => `\t${line}\n`).join('')})`;
 }
 
-/** The directives of a go.mod, blocks taken apart. */
+/** The directives of a go.mod, with blocks flattened. */
 function directives(mod: string): [verb: string, rest: string][] {
   const result: [string, string][] = [];
   let open: string | undefined;

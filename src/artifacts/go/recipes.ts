@@ -1,25 +1,30 @@
 import { bug } from '../../base/errors.ts';
-import { imageReference } from '../catalogue.ts';
-import type { Artefact } from '../types.ts';
+import { imageReference } from '../catalog.ts';
+import { platformOf } from '../platform.ts';
+import type { Artifact } from '../types.ts';
 
-/** One run of `go build` in a module of our own that requires one upstream module. */
+/** One run of `go build`, in a generated module that requires one upstream module. */
 export interface GoBuild {
   module: string;
   /** With the leading `v`. */
   version: string;
-  /** File of the artefact to the package it is built from. */
+  /** The Go package for each file of the artifact. */
   packages: Readonly<Record<string, string>>;
   /** `static`: cgo, linked statically by the C compiler. */
   cgo: 'off' | 'static';
   tags: readonly string[];
   /** Values for -ldflags -X. */
   variables: Readonly<Record<string, string>>;
-  /** Versions that count in place of a pin that no module proxy serves, also older ones. */
+  /** Replacement versions, possibly older, for pinned dependencies that module proxies do not serve. */
   require: Readonly<Record<string, string>>;
-  /** C libraries that must be there to link statically. */
+  /** C libraries that must be installed for static linking. */
   libraries: readonly string[];
-  /** A Go release (`1.27.3`) for a module that needs a newer one than the others. Go downloads it as a module if the installed one is older. */
+  /**
+   * A Go release (`1.27.3`) for a module that needs a newer one than the others. Go downloads it as a module if the installed one is older.
+   */
   go?: string;
+  /** Default: Linux. */
+  os?: 'darwin';
 }
 
 /** A C file of a module, compiled and linked statically. */
@@ -37,9 +42,9 @@ export interface ImageRecipe {
   binary: string;
   user?: string;
   exposedPorts?: readonly string[];
-  /** Directories of the root file system beside `/`, with their modes. */
+  /** Additional directories in the root file system, with their modes. */
   directories?: Readonly<Record<string, number>>;
-  /** Counts changes of how the archive is written. */
+  /** The archive format version. Increment it when the way the archive is written changes. */
   format: 1;
 }
 
@@ -51,8 +56,10 @@ export interface Recipe {
 
 const plain = { cgo: 'off', tags: [], variables: {}, require: {}, libraries: [] } as const;
 
-/** How an artefact is built from Go modules. Pure data, so that its digest can tell whether a cached build is still the one meant. */
-export function recipeOf({ name, version, arch }: Pick<Artefact, 'name' | 'version' | 'arch'>): Recipe {
+/** How an artifact is built from Go modules. It is plain data, so that its digest shows whether a cached build is current. */
+export function recipeOf({ name, version, arch }: Pick<Artifact, 'name' | 'version' | 'arch'>): Recipe {
+  const { program, os } = platformOf(name);
+  if (os === 'darwin') return { go: recipeOf({ name: program, version, arch }).go.map((build) => ({ ...build, os })) };
   const v = `v${version}`;
   switch (name) {
     case 'kube-apiserver':
@@ -95,7 +102,7 @@ export function recipeOf({ name, version, arch }: Pick<Artefact, 'name' | 'versi
             // The udp backend needs cgo; upstream builds it on amd64 only.
             ...(arch === 'amd64' ? { cgo: 'static', tags: ['netgo', 'osusergo'] } : {}),
             variables: { [`${module}/pkg/version.Version`]: v },
-            // Not every module proxy has the versions that flannel's go.mod names. They are of a backend that the cluster file does not offer.
+            // Not every module proxy has the versions in flannel's go.mod. They are used by a backend that Slipway does not offer.
             require: {
               'github.com/tencentcloud/tencentcloud-sdk-go/tencentcloud/common': 'v1.3.103',
               'github.com/tencentcloud/tencentcloud-sdk-go/tencentcloud/vpc': 'v1.3.75',
@@ -117,6 +124,11 @@ export function recipeOf({ name, version, arch }: Pick<Artefact, 'name' | 'versi
       const module = 'sigs.k8s.io/cri-tools';
       const variables = { [`${module}/pkg/version.Version`]: v };
       return { go: [{ ...plain, module, version: v, packages: { crictl: `${module}/cmd/crictl` }, variables }] };
+    }
+    case 'helm': {
+      const module = 'helm.sh/helm/v4';
+      const variables = { [`${module}/internal/version.version`]: v };
+      return { go: [{ ...plain, module, version: v, packages: { helm: `${module}/cmd/helm` }, variables }] };
     }
     case 'image-pause':
       return {

@@ -19,16 +19,16 @@ export interface Toolchain {
   version: string;
   /** The native C compiler as Go would call it. */
   cc: string;
-  /** The environment of every build: what the user set for downloading is kept, what would change the bytes is not. */
+  /** The environment of every build. The user's download settings are kept, and settings that affect the output are dropped. */
   env: Readonly<Record<string, string>>;
 }
 
-/** Settings that say where to download and where to keep things, not what comes out. */
+/** Settings for download sources and storage locations, which do not affect the output. */
 const KEPT = ['GOPROXY', 'GOSUMDB', 'GOMODCACHE', 'GOCACHE', 'GOAUTH', 'GOROOT', 'GOPATH', 'GOTMPDIR'];
 
 /**
- * Looks at the Go installation. Throws ARTIFACT_TOOL_MISSING (failed) without Go, ARTIFACT_GO_SUMDB_OFF (refused) when modules would not
- * be checked against a checksum database.
+ * Inspects the Go installation. Throws ARTIFACT_TOOL_MISSING (failed) if Go is missing, and ARTIFACT_GO_SUMDB_OFF (refused) if modules
+ * would not be checked against a checksum database.
  */
 export async function findToolchain(directory: string, environment: NodeJS.ProcessEnv = process.env): Promise<Toolchain> {
   const env = Object.fromEntries(
@@ -65,7 +65,7 @@ export function compilerFor(arch: Architecture, toolchain: Pick<Toolchain, 'cc'>
   return arch === 'arm64' ? 'aarch64-linux-gnu-gcc' : 'x86_64-linux-gnu-gcc';
 }
 
-/** `cc 12`, for the record of what a build was made with. Throws ARTIFACT_TOOL_MISSING (failed). */
+/** The compiler version to record for a build, such as `cc 12`. Throws ARTIFACT_TOOL_MISSING (failed). */
 export async function compilerVersion(cc: string, env: Readonly<Record<string, string>>): Promise<string> {
   const { stdout } = await run({ program: cc, args: ['-dumpversion'], cwd: '/', env });
   return `cc ${stdout.trim()}`;
@@ -106,7 +106,7 @@ export async function run(command: Command): Promise<{ stdout: string }> {
   throw new SlipwayError(`${command.program} ${command.args[0]} failed with exit code ${result.exitCode}`, {
     code: 'ARTIFACT_BUILD_FAILED',
     category: 'failed',
-    // Of `go build -v`, only what is not the name of a package it was compiling.
+    // Omit the package names that `go build -v` prints.
     evidence: tail((result.stderr || result.stdout).replaceAll(/^[\w.~/-]+\n/gm, '')),
     hint: /dial tcp|i\/o timeout|no such host|TLS handshake|proxyconnect|unexpected EOF/.test(result.stderr)
       ? 'The module proxy could not be reached: check the network and GOPROXY, then run the same command again.'

@@ -1,14 +1,13 @@
-import type { Artefact } from '../types.ts';
-
 /**
- * The sha256 of what upstream publishes of the catalog's artifacts: of the file that is downloaded, or of an image's manifest or index. Other bytes are refused,
- * whoever serves them. What is not here is taken at the word of its site the first time, and `cluster.lock` remembers it.
+ * The sha256 digests of the catalog's upstream releases: of the downloaded file, or of an image's manifest or index. Content that does not
+ * match is rejected, whichever server it comes from. An artifact that is not listed is trusted on first use, based on its site's checksum,
+ * and then pinned in `cluster.lock`.
  *
- * `npm run build && node test/digests.mjs` adds what is missing from the sites' own lists, and compares the rest with them.
+ * `npm run build && node test/digests.mjs` adds missing entries from the sites' own lists, and compares the rest with them.
  *
  * The digests come from independent lists: Kubernetes and the CNI plugins from kOps (pkg/assets/assetdata); etcd and runc from Kubespray
- * (checksums.yml), which also confirms kubelet and kubectl; the CoreDNS index from kubernetes/k8s.io (registry.k8s.io/images); age, crictl and
- * the image manifests from projects that pin them. release.test.ts names the artifacts that have no digest.
+ * (checksums.yml), which also confirms kubelet and kubectl; the CoreDNS index from kubernetes/k8s.io (registry.k8s.io/images); age, crictl
+ * and the image manifests from projects that pin them. release.test.ts names the artifacts that have no digest.
  */
 export const digests: Readonly<Record<string, string>> = {
   'age 1.3.2 amd64': 'cbe24006683f8eb669266162894b9a522a1af52f2665fbc63a4bb032ed26ac10',
@@ -139,5 +138,5 @@ export const digests: Readonly<Record<string, string>> = {
   'runc 1.5.4 arm64': 'bfe0d025eef4c1da81e025e8cca5cc542063ae166d0c870fa63ebee640ca8124',
 };
 
-/** The key of an artefact there. */
-export const digestKey = ({ name, version, arch }: Omit<Artefact, 'files'>): string => `${name} ${version} ${arch}`;
+/** An artifact's key in `digests`. */
+export { keyOf as digestKey } from '../locked.ts';

@@ -13,18 +13,18 @@ export interface DownloadRequest extends RequestOptions {
   url: string;
   /** Expected digest of the bytes, hex. */
   sha256: string;
-  /** Who expects it, for a message: a file, a URL. */
+  /** Where the expected digest comes from, such as a file or a URL. Used in messages. */
   saidBy: string;
-  /** Where it goes when it is complete and right; on the same file system as `partial`. */
+  /** The destination of the verified file. Must be on the same file system as `partial`. */
   path: string;
-  /** A directory for what was received before an interruption. */
+  /** The directory for partial downloads. */
   partial: string;
   onBytes?: ((done: number, total: number | undefined) => void) | undefined;
 }
 
 /**
- * Downloads a file, going on where an earlier attempt, or an earlier process, stopped. Throws ARTIFACT_CHECKSUM_MISMATCH (failed),
- * ARTIFACT_NOT_FOUND (failed), ARTIFACT_SOURCE_UNREACHABLE (unreachable), ABORTED (aborted).
+ * Downloads a file, resuming where an earlier attempt or process stopped. Throws ARTIFACT_CHECKSUM_MISMATCH (failed), ARTIFACT_NOT_FOUND
+ * (failed), ARTIFACT_SOURCE_UNREACHABLE (unreachable), ABORTED (aborted).
  */
 export async function download(request: DownloadRequest): Promise<void> {
   await mkdir(request.partial, { recursive: true });
@@ -34,13 +34,13 @@ export async function download(request: DownloadRequest): Promise<void> {
   const got = await sha256OfFile(part, request.signal);
   if (got !== request.sha256) {
     await discard(part);
-    throw otherBytes(request.url, { ...request, got });
+    throw checksumMismatch(request.url, { ...request, got });
   }
   await rename(part, request.path);
   await discard(part);
 }
 
-export function otherBytes(
+export function checksumMismatch(
   what: string,
   { sha256, saidBy, got }: Pick<DownloadRequest, 'sha256' | 'saidBy'> & { got: string },
 ): SlipwayError {
@@ -52,7 +52,7 @@ export function otherBytes(
   });
 }
 
-/** Runs it again after a pause when the other side could not be reached, a few times. */
+/** Retries `body` a few times, with pauses, while the server is unreachable. */
 export async function withRetries<T>(
   body: () => Promise<T>,
   { signal, pausesMs = [500, 2_000, 5_000] }: Pick<RequestOptions, 'signal' | 'pausesMs'>,
@@ -68,17 +68,17 @@ export async function withRetries<T>(
   return body();
 }
 
-/** Appends to `part` what is missing of it. */
+/** Appends the missing bytes to the partial download `part`. */
 async function receive(request: DownloadRequest, part: string): Promise<void> {
   const { url, onBytes, signal } = request;
   const have = (await unlessMissing(stat(part)))?.size ?? 0;
   const validator = have > 0 ? await unlessMissing(readFile(`${part}.etag`, 'utf8')) : undefined;
-  // Without a strong validator the rest could be of another file (RFC 9110, 13.1.5).
+  // Without a strong validator, the remaining bytes could belong to a different file (RFC 9110, 13.1.5).
   const resume = validator ? { range: `bytes=${have}-`, 'if-range': validator } : undefined;
   const reply = await get(url, { ...request, headers: { ...request.headers, ...resume, 'accept-encoding': 'identity' } });
   if (reply.status === 416) {
     reply.body.resume();
-    // Nothing is missing; if what is there is wrong, its checksum will say so.
+    // The file is already complete. If it is corrupt, the checksum will not match.
     return;
   }
   const appends = reply.status === 206;

@@ -7,11 +7,13 @@ export { basicLogin, statusError, unreachable, wrap, type Reply } from './reply.
 export interface RequestOptions {
   headers?: Readonly<Record<string, string>> | undefined;
   signal?: AbortSignal | undefined;
+  /** The CAs to trust, as PEM. Default: those of Node.js. */
+  ca?: string | undefined;
   /** Where the proxy variables are looked up. Default: process.env. */
   environment?: NodeJS.ProcessEnv | undefined;
-  /** Milliseconds without a byte after which the request is given up. Default 30_000. */
+  /** The idle timeout in milliseconds. Default: 30_000. */
   idleMs?: number | undefined;
-  /** Milliseconds to wait before each further attempt, where attempts are repeated. Default: 0.5, 2 and 5 s, which bridge a short outage. */
+  /** Milliseconds to wait before each retry. Default: 0.5, 2 and 5 s, which covers a short outage. */
   pausesMs?: readonly number[] | undefined;
 }
 
@@ -22,7 +24,7 @@ const REDIRECTS = 10;
  * ARTIFACT_SOURCE_UNREACHABLE (unreachable), ENVIRONMENT_INVALID (usage) or ABORTED (aborted).
  */
 export async function get(address: string, options: RequestOptions = {}): Promise<Reply> {
-  const { signal, environment = process.env, idleMs = 30_000 } = options;
+  const { signal, ca, environment = process.env, idleMs = 30_000 } = options;
   // undici is large, and a run with a warm cache makes no request.
   const { send } = await import('./request.ts');
   const first = new URL(address);
@@ -30,7 +32,7 @@ export async function get(address: string, options: RequestOptions = {}): Promis
   let headers: Record<string, string> = { 'user-agent': 'slipway', ...options.headers };
   // Redirects are followed here: each may need another proxy, and none may leave HTTPS.
   for (let hop = 0; hop <= REDIRECTS; hop++) {
-    const reply = await send(url, { headers, proxy: proxyFor(url, environment), idleMs, signal }).catch((error: unknown) => {
+    const reply = await send(url, { headers, proxy: proxyFor(url, environment), idleMs, signal, ca }).catch((error: unknown) => {
       throw url.host === first.host ? error : afterRedirect(error, first, url);
     });
     const { location } = reply.headers;
@@ -39,7 +41,7 @@ export async function get(address: string, options: RequestOptions = {}): Promis
     const next = new URL(location, url);
     if (url.protocol === 'https:' && next.protocol !== 'https:')
       throw unreachable(url, `it redirects to ${next.protocol}//${next.host}, which is not encrypted`);
-    // A token is meant for the server that asked for it, not for the store it sends us to.
+    // Do not send credentials to another host, such as the storage behind a registry.
     if (next.host !== url.host) headers = Object.fromEntries(Object.entries(headers).filter(([name]) => name !== 'authorization'));
     url = next;
   }
@@ -55,7 +57,7 @@ function afterRedirect(error: unknown, from: URL, to: URL): unknown {
   });
 }
 
-/** The body as text; `limit` bytes at most, because what is read this way is small. Throws as `get`, and ARTIFACT_NOT_FOUND (failed) for another status than 200. */
+/** Fetches a small body as text, up to `limit` bytes. Throws like `get`, and ARTIFACT_NOT_FOUND (failed) for a status other than 200. */
 export async function getText(address: string, options: RequestOptions = {}, limit = 4 << 20): Promise<string> {
   const reply = await get(address, options);
   if (reply.status !== 200) throw statusError(address, reply);

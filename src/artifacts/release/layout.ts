@@ -1,8 +1,9 @@
 import * as z from 'zod';
 import { bug } from '../../base/errors.ts';
 import { parseJson } from '../../base/json.ts';
-import { imageReference } from '../catalogue.ts';
-import type { Artefact } from '../types.ts';
+import { imageReference } from '../catalog.ts';
+import { platformOf } from '../platform.ts';
+import type { Artifact } from '../types.ts';
 
 /** Where a checksum is published, and in what form. */
 export interface Checksum {
@@ -11,7 +12,7 @@ export interface Checksum {
   form: 'bare' | 'sums' | 'github';
 }
 
-/** A signature made with a certificate that was good for minutes; sigstore's log says when, and for whom. */
+/** A keyless signature, made with a certificate that was valid for minutes. Sigstore's transparency log records the time and identity. */
 export interface Signature {
   signature: string;
   certificate: string;
@@ -23,9 +24,9 @@ export interface Download {
   kind: 'download';
   url: string;
   checksum: Checksum;
-  /** Where the signature of the file is, if upstream signs it, and whose it must be. */
+  /** The signature's URLs and the expected signer, if upstream signs the file. */
   signature?: Signature;
-  /** File of the artefact to its path in the tar.gz; missing: the download is the artefact's only file. */
+  /** The path in the tar.gz of each artifact file. If omitted, the download is the artifact's only file. */
   members?: Readonly<Record<string, string>>;
 }
 
@@ -35,18 +36,19 @@ export interface Pull {
   reference: string;
 }
 
-/** Where upstream publishes an artefact. */
-export function publishedAt({ name, version, arch, files }: Artefact): Download | Pull {
+/** Where upstream publishes an artifact. */
+export function publishedAt({ name, version, arch, files }: Artifact): Download | Pull {
   const v = `v${version}`;
   if (name.startsWith('image-')) return { kind: 'pull', reference: imageReference(name, version) };
-  switch (name) {
+  const { program, os } = platformOf(name);
+  switch (program) {
     case 'kube-apiserver':
     case 'kube-controller-manager':
     case 'kube-scheduler':
     case 'kubelet':
     case 'kube-proxy':
     case 'kubectl': {
-      const url = `https://dl.k8s.io/release/${v}/bin/linux/${arch}/${name}`;
+      const url = `https://dl.k8s.io/release/${v}/bin/${os}/${arch}/${program}`;
       return { kind: 'download', url, checksum: { url: `${url}.sha256`, form: 'bare' }, signature: signatureOfKubernetes(url) };
     }
     case 'etcd': {
@@ -91,13 +93,17 @@ export function publishedAt({ name, version, arch, files }: Artefact): Download 
       return {
         kind: 'download',
         url: github('FiloSottile/age', v, `age-${v}-linux-${arch}.tar.gz`),
-        // Nor does age.
+        // age publishes no checksum file either.
         checksum: { url: `https://api.github.com/repos/FiloSottile/age/releases/tags/${v}`, form: 'github' },
         members: inDirectory('age', files),
       };
     case 'crictl': {
       const url = github('kubernetes-sigs/cri-tools', v, `crictl-${v}-linux-${arch}.tar.gz`);
       return { kind: 'download', url, checksum: { url: `${url}.sha256`, form: 'bare' }, members: inDirectory('.', files) };
+    }
+    case 'helm': {
+      const url = `https://get.helm.sh/helm-${v}-${os}-${arch}.tar.gz`;
+      return { kind: 'download', url, checksum: { url: `${url}.sha256sum`, form: 'sums' }, members: inDirectory(`${os}-${arch}`, files) };
     }
     default:
       throw bug(`nobody publishes ${name}`);
@@ -114,7 +120,7 @@ function signatureOfKubernetes(url: string): Signature {
   };
 }
 
-/** What tells whether the release sites can be reached at all. */
+/** The URL that is used to test whether the release sites are reachable. */
 export const PROBE = 'https://dl.k8s.io/release/stable.txt';
 
 /** The same URL on a mirror, which has every site as a directory: BASE/dl.k8s.io/release/... */

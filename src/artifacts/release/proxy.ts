@@ -2,8 +2,9 @@ import ipaddr from 'ipaddr.js';
 import { SlipwayError } from '../../base/errors.ts';
 
 /**
- * The proxy for a URL by the usual variables, upper or lower case: HTTPS_PROXY, HTTP_PROXY, ALL_PROXY, and NO_PROXY with host names and
- * their subdomains, addresses, CIDR ranges, `host:port` and `*`. Throws ENVIRONMENT_INVALID (usage) for one that does not speak HTTP.
+ * The proxy for a URL, from the standard variables in upper or lower case: HTTPS_PROXY, HTTP_PROXY, ALL_PROXY and NO_PROXY. NO_PROXY
+ * accepts host names (including subdomains), addresses, CIDRs, `host:port` and `*`. Throws ENVIRONMENT_INVALID (usage) for a proxy that is
+ * not HTTP or HTTPS.
  */
 export function proxyFor(url: URL, environment: NodeJS.ProcessEnv): URL | undefined {
   const value = (name: string): string => environment[name.toLowerCase()] || environment[name] || '';
@@ -19,10 +20,10 @@ export function proxyFor(url: URL, environment: NodeJS.ProcessEnv): URL | undefi
     return undefined;
   const address = proxy.includes('://') ? proxy : `http://${proxy}`;
   const found = URL.canParse(address) ? new URL(address) : undefined;
-  // Not the value, which may have a password in it.
+  // Name only the variable, because its value may contain a password.
   const invalid = (what: string, hint: string): SlipwayError =>
     new SlipwayError(`${variable} ${what}`, { code: 'ENVIRONMENT_INVALID', category: 'usage', hint });
-  // Such a sign ends the host of a URL: the user would be taken for the proxy, and the password for a path.
+  // These characters end the host part of a URL, so the user would be parsed as the proxy and the password as a path.
   if (/^[^\\/?#]*[\\/?#][^@]*@/.test(address.slice(address.indexOf('://') + 3)))
     throw invalid('has a user or a password that is not encoded', 'Write \\ / ? # in them as %5C %2F %3F %23.');
   if (found && ['http:', 'https:'].includes(found.protocol)) return found;

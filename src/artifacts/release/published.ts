@@ -1,6 +1,7 @@
 import { basename } from 'node:path';
 import { SlipwayError } from '../../base/errors.ts';
-import type { Artefact } from '../types.ts';
+import { architectureOf } from '../platform.ts';
+import type { Artifact } from '../types.ts';
 import { withRetries } from './download.ts';
 import { getText, type RequestOptions } from './http.ts';
 import { digestIn, publishedAt, type Download } from './layout.ts';
@@ -9,15 +10,15 @@ import { manifestOf } from './registry.ts';
 export interface PublishedOptions extends RequestOptions {
   /** Rewrites the URLs of the sites, e.g. to a mirror. */
   locate: (url: string) => string;
-  /** The digest to compare with. If it is that of an image's index, the index's is returned. */
+  /** The digest to compare with. If it matches an image's index, the index digest is returned. */
   known?: string | undefined;
 }
 
-/** The sha256 that an artefact's own site has for it: of the download, or of the image's manifest. Throws as `download`. */
-export async function publishedDigest(artefact: Artefact, options: PublishedOptions): Promise<string> {
-  const place = publishedAt(artefact);
+/** The sha256 that the artifact's site publishes for the download or the image manifest. Throws like `download`. */
+export async function publishedDigest(artifact: Artifact, options: PublishedOptions): Promise<string> {
+  const place = publishedAt(artifact);
   if (place.kind === 'download') return checksumOf(place, options);
-  const { sha256, indexSha256 } = await manifestOf({ ...options, reference: place.reference, arch: artefact.arch });
+  const { sha256, indexSha256 } = await manifestOf({ ...options, reference: place.reference, arch: architectureOf(artifact) });
   return indexSha256 !== undefined && indexSha256 === options.known ? indexSha256 : sha256;
 }
 

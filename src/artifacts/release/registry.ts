@@ -4,10 +4,11 @@ import * as z from 'zod';
 import { sha256Of } from '../../base/digest.ts';
 import { SlipwayError } from '../../base/errors.ts';
 import { parseJson } from '../../base/json.ts';
+import { parseImage } from '../../config/references.ts';
 import { layoutArchive, type Blob } from '../oci.ts';
 import { bytesOf, bytesOfFile, type Bytes } from '../tar.ts';
 import type { Architecture } from '../types.ts';
-import { download, otherBytes, withRetries, type DownloadRequest } from './download.ts';
+import { download, checksumMismatch, withRetries, type DownloadRequest } from './download.ts';
 import { get, getText, readText, statusError, type RequestOptions } from './http.ts';
 
 export interface ImageRequest extends RequestOptions {
@@ -15,12 +16,16 @@ export interface ImageRequest extends RequestOptions {
   arch: Architecture;
   /** Rewrites the URLs of the registry, e.g. to a mirror. */
   locate: (url: string) => string;
+  /** The Authorization header for the registry itself, which is also sent to the token service that the registry names. */
+  login?: string | undefined;
+  /** The CAs to trust for the registry, its token service and its storage, as PEM. */
+  ca?: string | undefined;
 }
 
 export interface PullRequest extends ImageRequest {
-  /** Of the manifest for `arch`, or of the index that lists it; missing: the registry's word counts. */
+  /** The digest of the manifest for `arch`, or of the index that lists it. If omitted, the registry is trusted. */
   expected?: Pick<DownloadRequest, 'sha256' | 'saidBy'> | undefined;
-  /** Empty; receives the blobs. */
+  /** An empty directory for the blobs. */
   directory: string;
   partial: string;
   onBytes?: ((done: number) => void) | undefined;
@@ -42,13 +47,14 @@ const INDEX = ['application/vnd.oci.image.index.v1+json', 'application/vnd.docke
 const MANIFEST = ['application/vnd.oci.image.manifest.v1+json', 'application/vnd.docker.distribution.manifest.v2+json'];
 
 /**
- * An image for one architecture as an OCI archive, by the distribution API (distribution-spec 1.1). Everything below the manifest is checked against its
- * digest; the manifest itself against what is expected, else it is as good as the connection, and pinned by the lock. Throws as `download`.
+ * Pulls an image for one architecture as an OCI archive (distribution-spec 1.1). Every blob is verified against its digest. The manifest is
+ * verified against `expected`; without that, it is only as trustworthy as the connection, and the lock file then pins it. Throws like
+ * `download`.
  */
 export async function pull(request: PullRequest): Promise<Bytes> {
   const { text, sha256, indexSha256, value, headers } = await manifestOf(request);
   if (request.expected && ![sha256, indexSha256].includes(request.expected.sha256))
-    throw otherBytes(request.reference, { ...request.expected, got: sha256 });
+    throw checksumMismatch(request.reference, { ...request.expected, got: sha256 });
   const parsed = manifestSchema.safeParse(value);
   if (!parsed.success) throw invalid(request.reference, `its manifest is invalid: ${parsed.error.issues[0]!.message}`);
   const { config, layers, mediaType = MANIFEST[0]! } = parsed.data;
@@ -77,16 +83,20 @@ export async function pull(request: PullRequest): Promise<Bytes> {
 interface Manifest {
   text: string;
   sha256: string;
-  /** Of the multi-platform index that names this manifest by its digest, if there is one. */
+  /** The digest of the multi-platform index that lists this manifest, if there is one. */
   indexSha256?: string;
   value: unknown;
-  /** With the token that the registry gave, if it wanted one. */
+  /** Request headers, including the bearer token if the registry required one. */
   headers: Readonly<Record<string, string>>;
 }
 
-/** The manifest of an image for one architecture, whether the tag names it or a list of platforms. */
+/** Fetches an image's manifest for one architecture, whether the tag points to it or to a multi-platform index. */
 export async function manifestOf(request: ImageRequest): Promise<Manifest> {
-  const headers: Record<string, string> = { ...request.headers, accept: [...INDEX, ...MANIFEST].join(', ') };
+  const headers: Record<string, string> = {
+    ...request.headers,
+    ...(request.login ? { authorization: request.login } : {}),
+    accept: [...INDEX, ...MANIFEST].join(', '),
+  };
   const top = await manifest(parseReference(request.reference).tag);
   const index = indexSchema.safeParse(top.value).data;
   if (!index) return top;
@@ -122,23 +132,33 @@ function baseOf(reference: string): string {
   return `https://${host}/v2/${repository}`;
 }
 
-/** `HOST/REPOSITORY:TAG`. */
+/** `host` serves the registry's API; `tag` may be a digest. */
 export function parseReference(reference: string): { host: string; repository: string; tag: string } {
-  const match = /^([^/]+)\/([^:@]+):([\w.-]+)$/.exec(reference);
-  if (!match) throw invalid(reference, 'it is not HOST/REPOSITORY:TAG');
-  return { host: match[1]!, repository: match[2]!, tag: match[3]! };
+  const image = parseImage(reference);
+  if (!image) throw invalid(reference, 'it is not an image reference');
+  return {
+    host: image.registry === 'docker.io' ? 'registry-1.docker.io' : image.registry,
+    repository: image.repository,
+    tag: image.version,
+  };
 }
 
-/** A token from where the registry says (distribution-spec, "token" authentication). The login of a mirror is for that mirror alone. */
-async function token(challenge: string, { registry, headers, environment, signal }: RequestOptions & { registry: URL }): Promise<string> {
+/**
+ * Gets a token from the service that the registry names (distribution-spec, "token" authentication). A mirror's credentials are sent only
+ * to that mirror.
+ */
+async function token(challenge: string, { registry, headers, login, ...options }: ImageRequest & { registry: URL }): Promise<string> {
   const parameters = new Map([...challenge.matchAll(/\b(\w+)="([^"]*)"/g)].map(([, name, value]) => [name!, value!]));
   const realm = parameters.get('realm');
   parameters.delete('realm');
   if (!realm) throw invalid(challenge, 'the registry requires an unsupported authentication method');
   const url = new URL(realm);
   for (const [name, value] of parameters) url.searchParams.set(name, value);
-  const login = url.origin === registry.origin ? headers : undefined;
-  const answer = parseJson(await getText(url.href, { headers: login, environment, signal }), tokenSchema);
+  const own = login && url.protocol === 'https:' ? { authorization: login } : undefined;
+  const answer = parseJson(
+    await getText(url.href, { ...options, headers: url.origin === registry.origin ? { ...headers, ...own } : own }),
+    tokenSchema,
+  );
   const found = answer?.token ?? answer?.access_token;
   if (!found) throw invalid(challenge, `${url.host} gave no token`);
   return found;

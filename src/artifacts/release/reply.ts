@@ -27,7 +27,7 @@ export function statusError(address: string, { status, headers, body }: Reply): 
 
 const LOGIN = 'If the mirror requires a login, set `user` next to its URL, and SLIPWAY_MIRROR_PASSWORD.';
 
-/** Hints by status. A bucket that may not be listed answers 403 for what it does not have. */
+/** Hints by status. A bucket that does not allow listing returns 403 for missing objects. */
 const REFUSALS: Readonly<Record<number, string>> = {
   401: LOGIN,
   403: `Check that no proxy forbids the site, and that the version exists there. ${LOGIN}`,

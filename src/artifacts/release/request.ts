@@ -2,7 +2,7 @@ import { globalAgent } from 'node:https';
 import { unescape } from 'node:querystring';
 import { buildConnector, Client, errors, ProxyAgent, type Dispatcher } from 'undici';
 import { messageOf } from '../../base/errors.ts';
-import { patienceWithAddresses } from '../../base/patience.ts';
+import { addressAttemptOptions } from '../../base/address-attempts.ts';
 import { basicLogin, interrupted, unreachable, wrap, type Reply } from './reply.ts';
 
 export interface Request {
@@ -10,6 +10,7 @@ export interface Request {
   proxy: URL | undefined;
   idleMs: number;
   signal: AbortSignal | undefined;
+  ca: string | undefined;
 }
 
 /** One GET on its own connection, without following redirects. Throws ARTIFACT_SOURCE_UNREACHABLE (unreachable) or ABORTED (aborted). */
@@ -97,10 +98,13 @@ const timeouts = ({ idleMs }: Request): Pick<Client.Options, 'headersTimeout' | 
   bodyTimeout: idleMs,
 });
 
-/** The signal also goes to the socket, because undici aborts a request only after it has connected. CAs are those that `node:https` trusts. */
-function socketOptions({ idleMs, signal }: Request): buildConnector.BuildOptions {
-  const { ca } = globalAgent.options;
-  return { timeout: idleMs, ...patienceWithAddresses(idleMs), ...(signal && { signal }), ...(ca && { ca }) };
+/**
+ * The signal also goes to the socket, because undici aborts a request only after it has connected. The default CAs are those that
+ * `node:https` trusts.
+ */
+function socketOptions({ idleMs, signal, ca: given }: Request): buildConnector.BuildOptions {
+  const ca = given ?? globalAgent.options.ca;
+  return { timeout: idleMs, ...addressAttemptOptions(idleMs), ...(signal && { signal }), ...(ca && { ca }) };
 }
 
 /** The URL's user and password as a header. Unlike `decodeURIComponent`, `unescape` accepts a percent sign that starts no escape. */

@@ -13,8 +13,9 @@ export interface SignedFile extends PublishedOptions {
 }
 
 /**
- * Checks a file against its signature with cosign: what upstream publishes beside the file says nothing of when it was signed, and cosign knows how to ask
- * sigstore's log for that, and whom to trust there. Throws ARTIFACT_SIGNATURE_INVALID (refused), ARTIFACT_TOOL_MISSING (failed), and as `download`.
+ * Verifies a file's signature with cosign. The files that upstream publishes do not prove when it was signed; cosign looks that up in
+ * sigstore's transparency log and knows its trust roots. Throws ARTIFACT_SIGNATURE_INVALID (refused), ARTIFACT_TOOL_MISSING (failed), and
+ * what `download` throws.
  */
 export async function verifySignature(path: string, { url, signature, locate, ...options }: SignedFile): Promise<void> {
   for (const part of ['signature', 'certificate'] as const)

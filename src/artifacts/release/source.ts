@@ -6,11 +6,12 @@ import { pipeline } from 'node:stream/promises';
 import pLimit from 'p-limit';
 import { SlipwayError, messageOf } from '../../base/errors.ts';
 import { writeStream } from '../files.ts';
+import { architectureOf } from '../platform.ts';
 import { progressClock } from '../progress.ts';
 import type { FetchOptions, Source, Wanted } from '../source.ts';
-import type { Artefact } from '../types.ts';
-import { isOurFault, unpack } from '../unpack.ts';
-import { digestKey, digests as ofCatalogue } from './digests.ts';
+import type { Artifact } from '../types.ts';
+import { isLocalFailure, unpack } from '../unpack.ts';
+import { digestKey, digests as ofCatalog } from './digests.ts';
 import { download, type DownloadRequest } from './download.ts';
 import { basicLogin } from './http.ts';
 import { onMirror, publishedAt, type Download, type Pull } from './layout.ts';
@@ -19,16 +20,16 @@ import { pull } from './registry.ts';
 import { verifySignature } from './signature.ts';
 
 export interface ReleaseOptions {
-  /** A server that has every upstream site as a directory; missing: the sites themselves. */
+  /** A server that has each upstream site as a directory. Default: the upstream sites. */
   mirror?: string | undefined;
-  /** Whom the mirror is asked as. */
+  /** The user name for the mirror. */
   user?: string | undefined;
-  /** Of that user; it is needed only when something is fetched. */
+  /** That user's password. It is needed only when something is fetched. */
   password?: string | undefined;
   environment?: NodeJS.ProcessEnv | undefined;
   /** As RequestOptions.pausesMs. */
   pausesMs?: readonly number[] | undefined;
-  /** What is known of artefacts before anybody is asked. Default: what comes with the catalogue. */
+  /** The known digests of artifacts. Default: those that ship with the catalog. */
   digests?: Readonly<Record<string, string>> | undefined;
   /** Whether binaries that upstream signs must have that signature. */
   verifySignatures?: boolean | undefined;
@@ -36,34 +37,34 @@ export interface ReleaseOptions {
 
 type Expected = Pick<DownloadRequest, 'sha256' | 'saidBy'>;
 
-/** More would only compete for the same link. */
+/** More parallel downloads would only compete for the same link. */
 const PARALLEL = 4;
 
-/** Counts changes of how files are taken out of what was downloaded. */
+/** The extraction format version. Increment it when the way files are extracted from downloads changes. */
 const FORMAT = 'release 1';
 
-/** Upstream's own binaries and images, with the digests that the catalogue has; where it has none, with the lock's, or those that upstream publishes. */
+/** Upstream binaries and images, verified against the catalog's digests, or else the lock file's, or else those that upstream publishes. */
 export function releaseSource(options: ReleaseOptions = {}): Source {
-  const { mirror, environment = process.env, pausesMs, digests = ofCatalogue, verifySignatures = false } = options;
+  const { mirror, environment = process.env, pausesMs, digests = ofCatalog, verifySignatures = false } = options;
   const login = (): Record<string, string> | undefined => loginOf(options);
   const locate = (url: string): string => (mirror ? onMirror(url, mirror) : url);
-  const sourceOf = (artefact: Artefact): string => {
-    const place = publishedAt(artefact);
+  const sourceOf = (artifact: Artifact): string => {
+    const place = publishedAt(artifact);
     return place.kind === 'download' ? locate(place.url) : `${mirror ? `${mirror} ` : ''}${place.reference}`;
   };
 
   const signatureOf = (place: Download | Pull): Download['signature'] =>
     verifySignatures && place.kind === 'download' ? place.signature : undefined;
   const expectedOf = (wanted: Wanted): Expected | undefined => {
-    const sha256 = digests[digestKey(wanted.artefact)];
+    const sha256 = digests[digestKey(wanted.artifact)];
     return sha256 === undefined ? ofLock(wanted) : { sha256, saidBy: 'the Slipway catalog' };
   };
 
   return {
-    identify: async ({ artefact }) => ({
-      source: sourceOf(artefact),
-      recipe: signatureOf(publishedAt(artefact)) ? `${FORMAT}, signed` : FORMAT,
-      unpinned: digests[digestKey(artefact)] === undefined,
+    identify: async ({ artifact }) => ({
+      source: sourceOf(artifact),
+      recipe: signatureOf(publishedAt(artifact)) ? `${FORMAT}, signed` : FORMAT,
+      unpinned: digests[digestKey(artifact)] === undefined,
     }),
     async fetch(wanted, options) {
       const clock = progressClock(options, sourceOf);
@@ -72,15 +73,15 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
       const failed = new AbortController();
       const signal = options.signal ? AbortSignal.any([options.signal, failed.signal]) : failed.signal;
       const results = await Promise.allSettled(
-        wanted.map(({ artefact, locked }) =>
+        wanted.map(({ artifact, locked }) =>
           turn(async () => {
             signal.throwIfAborted();
-            clock.started(artefact);
-            const onBytes = (done: number, total?: number): void => clock.working(artefact, { bytes: { done, total } });
-            const expected = expectedOf({ artefact, locked });
-            const files = await fetchOne(artefact, expected, { options: { ...options, signal }, onBytes });
-            await options.deliver({ artefact, source: sourceOf(artefact), files });
-            clock.finished(artefact, expected ? undefined : 'not independently verified');
+            clock.started(artifact);
+            const onBytes = (done: number, total?: number): void => clock.working(artifact, { bytes: { done, total } });
+            const expected = expectedOf({ artifact, locked });
+            const files = await fetchOne(artifact, expected, { options: { ...options, signal }, onBytes });
+            await options.deliver({ artifact, source: sourceOf(artifact), files });
+            clock.finished(artifact, expected ? undefined : 'not independently verified');
           }).catch((error: unknown) => {
             const first = !signal.aborted;
             failed.abort();
@@ -98,16 +99,16 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
     onBytes: (done: number, total?: number) => void;
   }
 
-  async function fetchOne(artefact: Artefact, expected: Expected | undefined, task: Task): Promise<Record<string, string>> {
-    const directory = join(task.options.directory, `${artefact.name}-${artefact.version}-${artefact.arch}`);
+  async function fetchOne(artifact: Artifact, expected: Expected | undefined, task: Task): Promise<Record<string, string>> {
+    const directory = join(task.options.directory, `${artifact.name}-${artifact.version}-${artifact.arch}`);
     await mkdir(directory);
-    const place = publishedAt(artefact);
-    if (place.kind === 'download') return fetchFiles(artefact, { place, expected, directory, task });
+    const place = publishedAt(artifact);
+    if (place.kind === 'download') return fetchFiles(artifact, { place, expected, directory, task });
     const { signal, partial } = task.options;
     const blobs = join(directory, 'blobs');
     const archive = await pull({
       reference: place.reference,
-      arch: artefact.arch,
+      arch: architectureOf(artifact),
       expected,
       directory: blobs,
       partial,
@@ -118,26 +119,26 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
       pausesMs,
       onBytes: task.onBytes,
     });
-    const path = join(directory, artefact.files[0]!);
+    const path = join(directory, artifact.files[0]!);
     await pipeline(Readable.from(archive.read()), await writeStream(path), signal ? { signal } : {});
-    return { [artefact.files[0]!]: path };
+    return { [artifact.files[0]!]: path };
   }
 
   async function fetchFiles(
-    artefact: Artefact,
+    artifact: Artifact,
     { place, expected, directory, task }: { place: Download; expected: Expected | undefined; directory: string; task: Task },
   ): Promise<Record<string, string>> {
     const { signal, partial } = task.options;
     const request = { signal, environment, headers: login(), pausesMs };
     const { sha256, saidBy } = expected ?? {
-      sha256: await publishedDigest(artefact, { ...request, locate }),
+      sha256: await publishedDigest(artifact, { ...request, locate }),
       saidBy: locate(place.checksum.url),
     };
     const path = join(directory, 'download');
     await download({ ...request, url: locate(place.url), sha256, saidBy, path, partial, onBytes: task.onBytes });
     const signature = signatureOf(place);
     if (signature) await verifySignature(path, { ...request, url: locate(place.url), signature, locate });
-    if (!place.members) return { [artefact.files[0]!]: path };
+    if (!place.members) return { [artifact.files[0]!]: path };
 
     const unpacked = join(directory, 'unpacked');
     await mkdir(unpacked);
@@ -145,16 +146,19 @@ export function releaseSource(options: ReleaseOptions = {}): Source {
       return await unpack(createReadStream(path), { compression: 'gzip', directory: unpacked, members: place.members, signal });
     } catch (error) {
       signal?.throwIfAborted();
-      throw isOurFault(error) ? error : unusable(place.url, messageOf(error));
+      throw isLocalFailure(error) ? error : unusable(place.url, messageOf(error));
     }
   }
 }
 
-/** The lock has digests of files: that of a download only where it is the file itself, and not of one that was built. */
-function ofLock({ artefact, locked }: Wanted): Expected | undefined {
-  const place = publishedAt(artefact);
+/**
+ * The download's digest from the lock file. The lock has digests of extracted files, so this works only if the download is the file itself
+ * and the entry is not from a Go build.
+ */
+function ofLock({ artifact, locked }: Wanted): Expected | undefined {
+  const place = publishedAt(artifact);
   if (place.kind !== 'download' || place.members || !locked || locked.source.startsWith('go:')) return undefined;
-  const sha256 = locked.files[artefact.files[0]!];
+  const sha256 = locked.files[artifact.files[0]!];
   return sha256 === undefined ? undefined : { sha256, saidBy: 'cluster.lock' };
 }
 

@@ -1,26 +1,23 @@
 import { groupBy } from '../../base/group.ts';
 
-/** Something that is true of a way from one host to another. */
+/** A result for the path from one host to another. */
 export interface Edge {
   from: string;
   to: string;
-  /** What is true of it; equal ones are told together. */
+  /** The result. Equal results are reported together. */
   what: string;
 }
 
-/** The same, of each way from one of `from` to one of `to` (but not from a host to itself). */
+/** Results shared by every path from a host in `from` to a different host in `to`. */
 export interface Bundle {
   from: readonly string[];
   to: readonly string[];
   what: readonly string[];
-  /** Of the ways back as well; then `from` is one host. */
+  /** Also true in the reverse direction. `from` is then a single host. */
   both?: boolean;
 }
 
-/**
- * Tells many ways in few sentences: those among the same hosts, those to the same host, or those from the same host, whichever are fewer.
- * The order of the edges is kept.
- */
+/** Summarizes many paths in few groups: a full mesh, or by destination or by source, whichever gives fewer. Keeps the edges' order. */
 export function fold(edges: readonly Edge[]): Bundle[] {
   const bundles = groups(edges, ({ what }) => what).flatMap((alike) => {
     const hosts = [...new Set(alike.flatMap(({ from, to }) => [from, to]))];
@@ -39,7 +36,7 @@ export function fold(edges: readonly Edge[]): Bundle[] {
   return mergeBack(folded);
 }
 
-/** Ways to a host and the same from it are one bundle. */
+/** Merges the paths to a host with the matching paths from it. */
 function mergeBack(bundles: readonly Bundle[]): Bundle[] {
   const merged: Bundle[] = [];
   for (const bundle of bundles) {
@@ -57,7 +54,7 @@ function sameSet(one: readonly string[], other: readonly string[]): boolean {
   return JSON.stringify([...one].sort()) === JSON.stringify([...other].sort());
 }
 
-/** Hosts that have the same others at the other end of their edges, together. */
+/** Groups hosts whose edges lead to the same set of peers. */
 function stars(edges: readonly Edge[], centre: 'from' | 'to', other: 'from' | 'to'): { centres: string[]; others: string[] }[] {
   const all = groups(edges, (edge) => edge[centre]).map((own) => ({
     centre: own[0]![centre],

@@ -5,133 +5,128 @@ import type { Runner, Session } from '../../remote/runner.ts';
 import type { Known } from '../preflight/context.ts';
 import type { Measured, Need, Passage, PathSize } from './measured.ts';
 import { neededSize, stranger } from './needs.ts';
-import { stationScript } from './station.ts';
+import { probeAgentScript } from './probe-agent.ts';
 
-export interface MeasureOptions extends Pick<Known, 'cluster' | 'facts'> {
+export interface MeasureOptions extends Pick<Known, 'cluster' | 'providers' | 'facts'> {
   runner(host: string): Promise<Runner>;
-  /** Aborted: ends early with what is known; the caller looks at the signal. */
+  /** When aborted, the measurement returns early with partial results. The caller must check the signal. */
   stop: AbortSignal;
 }
 
-/** Milliseconds. What is lost on the way is waited for that long after the last was sent. */
+/** Timeouts in milliseconds. `arriving` is how long to wait for missing packets after the last one was sent. */
 const patience = { ready: 10_000, sending: 20_000, arriving: 500, ending: 5_000 };
 
-/** Bytes: what tells a port that lets datagrams pass. */
+/** The size in bytes of the datagram that tests whether a UDP port is open. */
 const SMALL = 100;
-/** What lines commonly carry: Ethernet, DSL, tunnels, clouds, other overlays. The least is what pods' software counts on. */
+/** Common MTUs: Ethernet, DSL, tunnels, clouds and other overlays. The smallest is the minimum that software in pods relies on. */
 const LADDER = [1500, 1492, 1476, 1460, 1450, 1420, 1400, 1350, 1300, 1280];
 
-/** One thing that is tried. */
+/** One connection or datagram to test. */
 interface Probe {
   from: string;
   to: string;
   protocol: 'tcp' | 'udp';
   port: number;
   size: number;
-  /** Undefined: not known (yet); empty: it passed; else why it did not. */
+  /** Undefined while unknown, empty on success, and otherwise the reason for the failure. */
   outcome?: string;
 }
 
 /** One host that listens and probes. */
-interface Station {
+interface ProbeAgent {
   session: Session;
   ready: boolean;
   sent: boolean;
-  /** Why nothing more comes from it. */
+  /** Why the agent has stopped. */
   over?: string;
 }
 
 /**
- * Tries what hosts need of each other, with real listeners and in one conversation with each host, all at once. Nothing is left behind. Where all
- * is well, two round trips do; what does not pass costs two seconds. Hosts where that is not possible are named in the result, nothing throws.
+ * Tests the required connectivity with real listeners, using one session per host, all in parallel. Leaves nothing behind. It takes two
+ * round trips if everything passes, and two seconds for a blocked path. Never throws: the result names hosts that could not be tested.
  */
 export async function measureNetwork(needs: readonly Need[], options: MeasureOptions): Promise<Measured> {
   const { cluster, facts } = options;
   const hosts = [...new Set(needs.flatMap(({ from, to }) => [from, to]))];
-  const stations = await openStations(hosts, options);
+  const agents = await startProbeAgents(hosts, options);
   const addresses = new Map(cluster.hosts.map(({ name, privateAddress }) => [name, privateAddress!]));
   const addressOf = (name: string): string => addresses.get(name)!;
   try {
     const incoming = groupBy(needs, ({ to }) => to);
-    for (const [name, { session }] of stations.all) {
+    for (const [name, { session }] of agents.all) {
       const own = (incoming.get(name) ?? []).filter((need) => stranger(facts[name]!, need) === undefined);
       for (const line of new Set(own.map(({ protocol, port }) => `listen ${protocol} ${port}`))) session.writeLine(line);
       session.writeLine('ready');
     }
-    await stations.until(() => stations.all.every(([, { ready, over }]) => ready || over !== undefined), patience.ready);
-    for (const [, station] of stations.all) if (!station.ready) station.over ??= 'its listener did not start in time';
+    await agents.until(() => agents.all.every(([, { ready, over }]) => ready || over !== undefined), patience.ready);
+    for (const [, agent] of agents.all) if (!agent.ready) agent.over ??= 'its listener did not start in time';
 
     const unknown = (need: Need): string | undefined => {
       const holder = stranger(facts[need.to]!, need);
       return holder !== undefined
         ? `the port is in use${holder === '' ? '' : ` by ${holder}`}`
-        : (stations.silent(need.from) ?? stations.silent(need.to) ?? stations.deaf.get(`${need.to} ${need.protocol} ${need.port}`));
+        : (agents.silent(need.from) ?? agents.silent(need.to) ?? agents.deaf.get(`${need.to} ${need.protocol} ${need.port}`));
     };
     const tried = needs.filter((need) => unknown(need) === undefined);
     const probesOf = (need: Need, sizes: readonly number[]): Probe[] => sizes.map((size) => ({ ...need, size }));
     const first = new Map(
       tried.map((need) => {
-        const needed = need.protocol === 'udp' ? neededSize({ cluster, facts }, need.from) : undefined;
+        const needed = need.protocol === 'udp' ? neededSize(options, need.from) : undefined;
         return [need, probesOf(need, needed === undefined ? [SMALL] : [SMALL, needed])] as const;
       }),
     );
-    await stations.run([...first.values()].flat(), addressOf);
+    await agents.run([...first.values()].flat(), addressOf);
 
-    // How much does pass, where the whole does not.
+    // Where full-size packets are lost, find the largest size that passes.
     const short = [...first].filter(([, [small, whole]]) => small!.outcome === '' && whole !== undefined && whole.outcome !== '');
     const ladder = new Map(
       short.map(([need, [, whole]]) => [
         need,
         probesOf(need, [
-          ...new Set([neededSize({ cluster, facts }, need.to) ?? SMALL, ...LADDER].filter((size) => size > SMALL && size < whole!.size)),
+          ...new Set([neededSize(options, need.to) ?? SMALL, ...LADDER].filter((size) => size > SMALL && size < whole!.size)),
         ]),
       ]),
     );
-    if (short.length > 0) await stations.run([...ladder.values()].flat(), addressOf);
+    if (short.length > 0) await agents.run([...ladder.values()].flat(), addressOf);
 
     const passages = needs.map((need): Passage => {
       const small = first.get(need)?.[0];
       if (small === undefined) return { ...need, state: 'unknown', why: unknown(need) };
-      const silent = stations.silent(need.from) ?? (need.protocol === 'udp' ? stations.silent(need.to) : undefined);
+      const silent = agents.silent(need.from) ?? (need.protocol === 'udp' ? agents.silent(need.to) : undefined);
       if (small.outcome === undefined && silent !== undefined) return { ...need, state: 'unknown', why: silent };
       return small.outcome === '' ? { ...need, state: 'ok' } : { ...need, state: 'blocked', why: small.outcome ?? 'nothing arrives' };
     });
     const sizes = [...first].flatMap(([need, [small, whole]]): PathSize[] => {
-      if (
-        small!.outcome !== '' ||
-        whole === undefined ||
-        stations.silent(need.from) !== undefined ||
-        stations.silent(need.to) !== undefined
-      )
+      if (small!.outcome !== '' || whole === undefined || agents.silent(need.from) !== undefined || agents.silent(need.to) !== undefined)
         return [];
       const passed = [small!, whole, ...(ladder.get(need) ?? [])].filter(({ outcome }) => outcome === '').map(({ size }) => size);
       return [{ from: need.from, to: need.to, needed: whole.size, passed: Math.max(...passed) }];
     });
     const silent = hosts.flatMap((name) => {
-      const reason = stations.silent(name);
+      const reason = agents.silent(name);
       return reason === undefined ? [] : [[name, reason]];
     });
     return { passages, sizes, silent: Object.fromEntries(silent) as Record<string, string> };
   } finally {
-    await stations.close();
+    await agents.close();
   }
 }
 
-interface Stations {
-  /** Hosts that could be connected. */
-  readonly all: readonly (readonly [string, Station])[];
-  /** `HOST PROTOCOL PORT` of what a host cannot listen on, with the reason. */
+interface ProbeAgents {
+  /** The hosts to which a connection was established. */
+  readonly all: readonly (readonly [string, ProbeAgent])[];
+  /** Maps `HOST PROTOCOL PORT` to the reason why the host cannot listen there. */
   readonly deaf: ReadonlyMap<string, string>;
   /** Why a host neither listens nor probes. */
   silent(host: string): string | undefined;
-  /** Waits for a condition that lines from the hosts bring about; at most that many milliseconds. */
+  /** Waits at most `ms` milliseconds for a condition, which is rechecked whenever a host prints a line. */
   until(condition: () => boolean, ms: number): Promise<void>;
-  /** Tries all of them, and returns when everything passed or nothing more is to be expected. */
+  /** Runs the probes, and returns when all have passed or no more results are expected. */
   run(probes: readonly Probe[], addressOf: (host: string) => string): Promise<void>;
   close(): Promise<void>;
 }
 
-async function openStations(hosts: readonly string[], { cluster, runner, stop }: MeasureOptions): Promise<Stations> {
+async function startProbeAgents(hosts: readonly string[], { cluster, runner, stop }: MeasureOptions): Promise<ProbeAgents> {
   const token = randomBytes(8).toString('hex');
   const waiting = new Set<() => void>();
   const changed = (): void => {
@@ -139,18 +134,18 @@ async function openStations(hosts: readonly string[], { cluster, runner, stop }:
   };
   const deaf = new Map<string, string>();
   const failed = new Map<string, string>();
-  /** By ID; those of an earlier round keep theirs, so that what arrives late is not taken for something else. */
+  /** Indexed by id. Probes from earlier rounds keep their ids, so a late packet is not attributed to another probe. */
   const probes: Probe[] = [];
   const left = { unpassed: 0, unknown: 0 };
   const settle = (probe: Probe, outcome: string): void => {
-    // Of a datagram that was sent three times, one may have failed.
+    // A datagram is sent three times, so a success overrides a failure.
     if (probe.outcome === '' || (probe.outcome !== undefined && outcome !== '')) return;
     if (probe.outcome === undefined) left.unknown--;
     if (outcome === '') left.unpassed--;
     probe.outcome = outcome;
   };
 
-  const open = async (name: string): Promise<(readonly [string, Station])[]> => {
+  const open = async (name: string): Promise<(readonly [string, ProbeAgent])[]> => {
     const address = cluster.hosts.find((host) => host.name === name)!.privateAddress!;
     let remote: Runner;
     try {
@@ -161,9 +156,9 @@ async function openStations(hosts: readonly string[], { cluster, runner, stop }:
     }
     const onLine = (line: string): void => {
       const [what, first, second, ...rest] = line.split(' ') as [string, string?, string?, ...string[]];
-      if (what === 'ready') station.ready = true;
-      else if (what === 'sent') station.sent = true;
-      else if (what === 'none') station.over = 'it has neither perl nor python3 to run a listener';
+      if (what === 'ready') agent.ready = true;
+      else if (what === 'sent') agent.sent = true;
+      else if (what === 'none') agent.over = 'it has neither perl nor python3 to run a listener';
       else if (what === 'deaf') deaf.set(`${name} ${first ?? ''} ${second ?? ''}`, `nothing can listen there: ${rest.join(' ')}`);
       else {
         const probe = probes[Number(first)];
@@ -173,15 +168,15 @@ async function openStations(hosts: readonly string[], { cluster, runner, stop }:
       }
       changed();
     };
-    const station: Station = { session: remote.open(stationScript({ address, token }), { onLine }), ready: false, sent: false };
-    station.session.done
+    const agent: ProbeAgent = { session: remote.open(probeAgentScript({ address, token }), { onLine }), ready: false, sent: false };
+    agent.session.done
       .then(
-        ({ code, stderr }) => (station.over ??= `the probe ended with exit code ${code}: ${stderr.trim().split('\n').at(-1) ?? ''}`),
-        (error: unknown) => (station.over ??= messageOf(error)),
+        ({ code, stderr }) => (agent.over ??= `the probe ended with exit code ${code}: ${stderr.trim().split('\n').at(-1) ?? ''}`),
+        (error: unknown) => (agent.over ??= messageOf(error)),
       )
       .finally(changed)
       .catch(() => {});
-    return [[name, station]];
+    return [[name, agent]];
   };
 
   const until = async (condition: () => boolean, ms: number): Promise<void> => {
@@ -214,17 +209,17 @@ async function openStations(hosts: readonly string[], { cluster, runner, stop }:
       Object.assign(left, { unpassed: wanted.length, unknown: wanted.length });
       const numbered = wanted.map((probe, i) => ({ probe, id: first + i }));
       const outgoing = groupBy(numbered, ({ probe }) => probe.from);
-      for (const [name, station] of all) {
+      for (const [name, agent] of all) {
         const own = outgoing.get(name) ?? [];
-        station.sent = own.length === 0;
-        if (own.length === 0 || station.over !== undefined) continue;
-        // Not everybody begins with the same host.
+        agent.sent = own.length === 0;
+        if (own.length === 0 || agent.over !== undefined) continue;
+        // Stagger the order, so that the agents do not all start with the same host.
         const start = hosts.indexOf(name) % own.length;
         for (const { probe, id } of [...own.slice(start), ...own.slice(0, start)]) {
           const { protocol, to, port, size } = probe;
-          station.session.writeLine(`${protocol} ${id} ${addressOf(to)} ${port}${protocol === 'udp' ? ` ${size}` : ''}`);
+          agent.session.writeLine(`${protocol} ${id} ${addressOf(to)} ${port}${protocol === 'udp' ? ` ${size}` : ''}`);
         }
-        station.session.writeLine('go');
+        agent.session.writeLine('go');
       }
       const settled = (): boolean => all.every(([, { sent, over }]) => sent || over !== undefined);
       await until(() => left.unpassed === 0 || settled(), patience.sending);

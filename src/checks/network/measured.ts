@@ -8,26 +8,26 @@ export interface Need {
   by: string;
 }
 
-/** What came of it. */
+/** The result of testing a `Need`. */
 export interface Passage extends Need {
   state: 'ok' | 'blocked' | 'unknown';
   /** Why it is not ok, in a few words. */
   why?: string | undefined;
 }
 
-/** Whether packets as large as the sender's pods will cause pass, with the header of IP and without being cut up. Bytes. */
+/** Whether the largest packets caused by the sender's pods pass unfragmented. Sizes are in bytes and include the IP header. */
 export interface PathSize {
   from: string;
   to: string;
   /** Largest outer packet that the pod network will send. */
   needed: number;
-  /** Largest of the sizes tried that arrived; `needed` where all is well. */
+  /** The largest tested size that arrived; equal to `needed` on a healthy path. */
   passed: number;
 }
 
 export interface Measured {
   passages: readonly Passage[];
   sizes: readonly PathSize[];
-  /** Hosts where nothing could be tried, each with the reason. */
+  /** The hosts that could not be tested, each with the reason. */
   silent: Readonly<Record<string, string>>;
 }

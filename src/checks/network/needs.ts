@@ -1,8 +1,9 @@
+import { podNetworkOf } from '../../components/provider.ts';
 import { connecting, isServer } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { declaredPorts, type Known } from '../preflight/context.ts';
-import { mtuOf, overhead } from '../preflight/mtu.ts';
+import { mtuOf } from '../preflight/mtu.ts';
 import { isOurs } from '../preflight/preflight.ts';
 import { someOf } from '../some-of.ts';
 import type { Need } from './measured.ts';
@@ -10,11 +11,11 @@ import type { Need } from './measured.ts';
 export interface NeedsRequest extends Known {
   /** Only pairs with one of these hosts, by name; undefined: all pairs. */
   concerning?: readonly string[] | undefined;
-  /** Of many nodes that need the same of each other, each is tried by some. */
+  /** In a large cluster, test each worker from a sample of its peers only. */
   some?: boolean;
 }
 
-/** Which host must reach which port of which other: exactly what the components declare, among hosts that were gathered. */
+/** The connections between gathered hosts that the components declare. */
 export function networkNeeds({ concerning, some = false, ...known }: NeedsRequest): Need[] {
   const { cluster, facts } = known;
   const ports = declaredPorts(known);
@@ -31,12 +32,12 @@ export function networkNeeds({ concerning, some = false, ...known }: NeedsReques
   );
 }
 
-/** Hosts that the plan may change and that have nothing of ours yet: what they need of the network was never tried. */
+/** The hosts that the plan may change and that are not installed yet, so their connectivity has never been tested. */
 export function newHosts({ facts, limit }: Pick<Known, 'facts'> & { limit?: readonly string[] | undefined }): string[] {
   return Object.keys(facts).filter((name) => (limit === undefined || limit.includes(name)) && !isOurs(facts[name]!));
 }
 
-/** Who holds a port that is not to be tried, because it is somebody else's: the check `ports` says so. */
+/** The unrelated process that holds a port, if any. Such a port is not tested; the `ports` check reports it. */
 export function stranger(facts: Facts, { protocol, port }: Pick<Need, 'protocol' | 'port'>): string | undefined {
   if (isOurs(facts)) return undefined;
   return facts.listening.find(
@@ -44,14 +45,15 @@ export function stranger(facts: Facts, { protocol, port }: Pick<Need, 'protocol'
   )?.process;
 }
 
-/** Bytes of the largest packet that a host's pods cause on the way to another node; undefined where that is not known. */
-export function neededSize({ cluster, facts }: Pick<Known, 'cluster' | 'facts'>, name: string): number | undefined {
+/** The size in bytes of the largest packet that a host's pods cause between nodes, or undefined if unknown. */
+export function neededSize(known: Pick<Known, 'cluster' | 'providers' | 'facts'>, name: string): number | undefined {
+  const { cluster, facts } = known;
   const host = cluster.hosts.find((one) => one.name === name);
   const own = host === undefined || facts[name] === undefined ? undefined : mtuOf(host, facts[name]);
   if (own === undefined) return undefined;
-  const { backend, mtu } = cluster.network.flannel;
-  return Math.min(own, largest, mtu === undefined ? own : mtu + overhead[backend]);
+  const { overhead, mtu } = podNetworkOf(known).encapsulation(cluster);
+  return Math.min(own, largest, mtu === undefined ? own : mtu + overhead);
 }
 
-/** An IPv4 packet can be no larger. */
+/** The maximum size of an IPv4 packet. */
 const largest = 65_535;

@@ -1,6 +1,6 @@
 import { finding, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
-/** Milliseconds. Certificates are dated by the operator's clock; etcd's leases and the kubelets' heartbeats compare hosts with each other. */
+/** Clock skew in milliseconds. Certificates are dated by the operator's clock; etcd leases and kubelet heartbeats compare hosts' clocks. */
 const tolerated = { warning: 2_000, error: 30_000 };
 
 const hint =
@@ -12,7 +12,7 @@ export const clock: PreflightCheck = {
   run: wrongClocks,
 };
 
-/** An error is a clock that is off by more than a cluster bears. */
+/** A finding is an error if the skew is more than a cluster tolerates. */
 export function wrongClocks({ cluster, hosts }: Pick<PreflightContext, 'cluster' | 'hosts'>): PreflightFinding[] {
   const skews = cluster.hosts.flatMap(({ name }) => {
     const facts = hosts[name];
@@ -20,7 +20,7 @@ export function wrongClocks({ cluster, hosts }: Pick<PreflightContext, 'cluster'
   });
   const off = skews.filter(({ skew }) => Math.abs(skew) > tolerated.warning);
   const spread = Math.max(...skews.map(({ skew }) => skew)) - Math.min(...skews.map(({ skew }) => skew));
-  // Several hosts that agree with each other are right, and the machine that asks is wrong.
+  // If several hosts agree with each other, the operator's clock is the wrong one.
   if (off.length === skews.length && skews.length > 1 && spread <= tolerated.warning) {
     const skew = skews[0]!.skew;
     return [

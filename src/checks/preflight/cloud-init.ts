@@ -2,12 +2,12 @@ import type { Facts } from '../../facts/facts.ts';
 import { finding, isOurs, perHost, type PreflightCheck } from './preflight.ts';
 
 /**
- * cloud-init runs at every boot, and ends only when all services have started. Ours wait for etcd and the API: on a host of the cluster it would keep
- * everybody from mending what it waits for.
+ * cloud-init runs at every boot and finishes only when all services have started, and Slipway's services wait for etcd and the API. So it
+ * is ignored on installed hosts, where waiting for it would block the repair that it needs.
  */
 export const isUnfinished = (facts: Facts | undefined): boolean => facts?.boot?.cloudInit === true && !isOurs(facts);
 
-/** It sets names and disks, installs packages, and may reboot at its end. Verbs that install have waited for it before they ask this. */
+/** cloud-init sets up hostnames and disks, installs packages and may reboot. Commands that install wait for it before this check. */
 export const cloudInit: PreflightCheck = {
   id: 'cloud-init',
   title: 'cloud-init has finished',

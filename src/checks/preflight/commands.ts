@@ -1,7 +1,7 @@
 import { osModule, type Tool } from '../../facts/os/index.ts';
 import { finding, list, perHost, type PreflightCheck } from './preflight.ts';
 
-/** Each line: any of these commands will do, and what to install when none is there. */
+/** Each entry lists alternative commands, and what to install if none of them exists. */
 const needed: readonly { anyOf: readonly string[]; tool?: Tool; package?: string }[] = [
   { anyOf: ['ip'], tool: 'iproute' },
   { anyOf: ['iptables'], tool: 'iptables' },

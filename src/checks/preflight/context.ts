@@ -1,6 +1,6 @@
-import type { ComponentVersions } from '../../artifacts/catalogue.ts';
+import type { ComponentVersions } from '../../artifacts/catalog.ts';
 import { declarations, type Declared } from '../../components/declare.ts';
-import { components } from '../../components/index.ts';
+import { componentsOf } from '../../components/index.ts';
 import type { PortSpec } from '../../components/component.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import type { HostState } from '../../engine/state.ts';
@@ -8,26 +8,28 @@ import type { Facts } from '../../facts/facts.ts';
 import { dnsCachePods } from '../../view/dns-cache-pods.ts';
 import type { Measured } from '../network/measured.ts';
 import type { PreflightContext } from './preflight.ts';
+import { isDriftOnly, type Intent } from '../../phases/context/intent.ts';
 
-/** What the kernel keeps of a command's name (TASK_COMM_LEN without the final zero). */
+/** The maximum length of a process name in the kernel (TASK_COMM_LEN without the terminating zero). */
 const COMM = 15;
 
 /** What is known of hosts before anything is done to them. */
 export interface Known {
   cluster: Cluster;
+  providers: PreflightContext['providers'];
   facts: Readonly<Record<string, Facts>>;
   states?: Readonly<Record<string, HostState>> | undefined;
-  unadmitted?: PreflightContext['unadmitted'] | undefined;
+  unlistedNetworks?: PreflightContext['unlistedNetworks'] | undefined;
   versions: ComponentVersions;
   /** As in the context of phases. */
   limit?: readonly string[] | undefined;
   observer?: string | undefined;
-  keepsSpecifications?: boolean | undefined;
+  intent?: Intent;
 }
 
 /** What the components declare for a host that was gathered. */
 function declarationsOf(known: Known): (host: Host) => Declared[] {
-  // A host without an address is a finding of its own; what depends on it cannot be declared.
+  // A missing address is reported by another check. Declarations that depend on it cannot be computed.
   const addressed = known.cluster.hosts.every(
     ({ name, privateAddress, roles }) =>
       privateAddress !== undefined || (known.facts[name] === undefined && !roles.includes('control-plane') && !roles.includes('etcd')),
@@ -42,7 +44,7 @@ export function declaredPorts(known: Known): (host: Host) => (PortSpec & { by: s
     declared(host).flatMap(({ component: { name }, declaration: { ports = [] } }) => ports.map((port) => ({ ...port, by: name })));
 }
 
-/** Derives what the checks ask about from what the components declare: ports, commands of our daemons, packages that we install. */
+/** Builds the checks' input from the component declarations: ports, daemon process names and the packages that Slipway installs. */
 export function preflightContext(known: Known, network?: Measured): PreflightContext {
   const { cluster, facts } = known;
   const declared = declarationsOf(known);
@@ -52,6 +54,8 @@ export function preflightContext(known: Known, network?: Measured): PreflightCon
     .flatMap((host) => declared(host).flatMap(({ declaration: { packages = [] } }) => packages.flatMap(({ provides }) => provides)));
   return {
     cluster,
+    providers: known.providers,
+    probed: (host, probe) => known.states?.[host]?.probes[probe],
     hosts: facts,
     requiredPorts: (host) =>
       ports(host).map(({ port, protocol, by, from, pods, address }) => ({
@@ -62,13 +66,13 @@ export function preflightContext(known: Known, network?: Measured): PreflightCon
         ...(pods ? { pods } : {}),
         ...(address === undefined ? {} : { address }),
       })),
-    ownProcesses: new Set([...components.map(({ name }) => name), ...provided].map((name) => name.slice(0, COMM))),
+    ownProcesses: new Set([...componentsOf(known).map(({ name }) => name), ...provided].map((name) => name.slice(0, COMM))),
     installs: new Set(provided),
-    unadmitted: known.unadmitted ?? [],
-    // Who has an observer joins hosts, and tells all others.
+    unlistedNetworks: known.unlistedNetworks ?? [],
+    // A run with an observer is a join, which updates the firewalls of all other hosts.
     isTold: (host) => known.observer !== undefined || (known.limit?.includes(host) ?? true),
     sysctlsOn: (host) => known.states?.[host]?.sysctls ?? {},
-    dnsCachePods: (host) => (known.keepsSpecifications ? [] : dnsCachePods(known.states?.[host])),
+    dnsCachePods: (host) => (known.intent && isDriftOnly({ intent: known.intent }) ? [] : dnsCachePods(known.states?.[host])),
     network,
   };
 }

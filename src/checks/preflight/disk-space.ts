@@ -1,4 +1,4 @@
-import { containerdPlace } from '../../components/containerd.ts';
+import { runtimeOf } from '../../components/provider.ts';
 import { DATA } from '../../components/etcd.ts';
 import { isControlPlane, isNode } from '../../components/topology.ts';
 import { OPT } from '../../engine/state.ts';
@@ -11,26 +11,28 @@ const GiB = 2 ** 30;
 
 type Disk = Facts['disks'][number];
 
-/** What each directory must hold: `least` is refused below, `better` is warned below. */
+/** Stands for the data directory of the container runtime. */
+const RUNTIME_DATA = 'runtime';
+
+/** The free space that each directory needs: less than `least` is an error, less than `better` a warning. */
 const needs: readonly { path: string; least: number; better: number; onlyFor?: (host: Host) => boolean }[] = [
   { path: '/opt', least: 1.5 * GiB, better: 3 * GiB },
   { path: '/var/lib', least: 0.5 * GiB, better: 2 * GiB },
   { path: DATA, least: 0.5 * GiB, better: 8 * GiB, onlyFor: ({ roles }) => roles.includes('etcd') },
-  { path: '/var/lib/containerd', least: 1 * GiB, better: 10 * GiB, onlyFor: isNode },
+  { path: RUNTIME_DATA, least: 1 * GiB, better: 10 * GiB, onlyFor: isNode },
   { path: '/var/lib/kubelet', least: 0.5 * GiB, better: 2 * GiB, onlyFor: isNode },
 ];
 
-/** The kubelet's own eviction thresholds (imagefs.available<15%, nodefs.available<10%): below, it evicts pods and admits none. */
+/** The kubelet's eviction thresholds (imagefs.available<15%, nodefs.available<10%). Below them it evicts pods and admits none. */
 export const eviction: readonly { path: string; share: number }[] = [
-  { path: '/var/lib/containerd', share: 0.15 },
+  { path: RUNTIME_DATA, share: 0.15 },
   { path: '/var/lib/kubelet', share: 0.1 },
 ];
 
-/** What holds the things that are usually at `path`: our programs may have a file system of their own, and beside docker's our containerd has another directory. */
+/** The file system that holds `path`. Below /opt, Slipway's programs may have one of their own. */
 export function diskFor(facts: Facts, path: string): Disk | undefined {
   const at = (place?: string): Disk | undefined => facts.disks.find((disk) => disk.path === place);
-  const instead: Record<string, string> = { '/opt': OPT, '/var/lib/containerd': containerdPlace(facts).root };
-  return at(instead[path]) ?? at(path);
+  return (path === '/opt' ? at(OPT) : undefined) ?? at(path);
 }
 
 export const diskSpace: PreflightCheck = {
@@ -38,17 +40,19 @@ export const diskSpace: PreflightCheck = {
   title: 'File systems are writable and have enough free space',
   run: (context) =>
     perHost(context, (host, facts) => {
-      const disk = (path: string): Disk | undefined => diskFor(facts, path);
+      const { dataDirectory } = runtimeOf(context).on(context.cluster, facts);
+      const runtimeDisk = facts.disks.find(({ path }) => path === dataDirectory);
+      const disk = (path: string): Disk | undefined => (path === RUNTIME_DATA ? runtimeDisk : diskFor(facts, path));
       const wanted = needs.filter(({ onlyFor }) => onlyFor === undefined || onlyFor(host));
       return [
         ...usable(
           host.name,
           wanted.map(({ path }) => disk(path)),
-          facts,
         ),
+        isNode(host) ? withoutOverlay(host.name, runtimeDisk, facts) : undefined,
         ...room({ host: host.name, wanted, disk, ours: isOurs(facts) }),
         ...pressure(host.name, disk),
-        isControlPlane(host) ? auditRoom(host.name, disk('/var/log')) : undefined,
+        isControlPlane(host) ? auditSpace(host.name, disk('/var/log')) : undefined,
       ];
     }),
 };
@@ -63,12 +67,11 @@ function carriesContainers(type: string | undefined, { kernelFeatures: { zfs } }
   return !['overlay', 'aufs', 'nfs', 'nfs4', 'cifs'].includes(type ?? '');
 }
 
-function usable(host: string, disks: readonly (Disk | undefined)[], facts: Facts): PreflightFinding[] {
+function usable(host: string, disks: readonly (Disk | undefined)[]): PreflightFinding[] {
   const present = disks.filter((disk) => disk !== undefined);
   const readOnly = present.filter((disk) => disk.readOnly).map(({ path }) => path);
-  // Besides ours: scripts of packages, containers, and what pods have in their volumes.
+  // Besides Slipway's binaries, package scripts, containers and programs in pod volumes run from these directories.
   const barren = present.filter(({ noexec, path }) => noexec && path !== DATA).map(({ path }) => path);
-  const overlay = present.find(({ path, type }) => path.endsWith('containerd') && !carriesContainers(type, facts));
   return [
     ...(readOnly.length === 0
       ? []
@@ -86,27 +89,27 @@ function usable(host: string, disks: readonly (Disk | undefined)[], facts: Facts
             hint: 'Remove noexec from the options in /etc/fstab, then mount -o remount,exec the file system.',
           }),
         ]),
-    ...(overlay === undefined
-      ? []
-      : [
-          // Where a host serves like this already, it has another snapshotter.
-          finding(isOurs(facts) ? 'warning' : 'error', host, {
-            what: `${overlay.path} is on ${overlay.type!}, which cannot hold container overlay file systems`,
-            hint: `Mount a file system of another type there, such as ext4 or xfs${overlay.type === 'zfs' ? ' on a zvol; ZFS 2.2 or newer works directly' : ''}.`,
-          }),
-        ]),
   ];
+}
+
+function withoutOverlay(host: string, disk: Disk | undefined, facts: Facts): PreflightFinding | undefined {
+  if (disk === undefined || carriesContainers(disk.type, facts)) return undefined;
+  // A host that already runs like this has another snapshotter.
+  return finding(isOurs(facts) ? 'warning' : 'error', host, {
+    what: `${disk.path} is on ${disk.type!}, which cannot hold container overlay file systems`,
+    hint: `Mount a file system of another type there, such as ext4 or xfs${disk.type === 'zfs' ? ' on a zvol; ZFS 2.2 or newer works directly' : ''}.`,
+  });
 }
 
 interface Question {
   host: string;
   wanted: typeof needs;
   disk(path: string): Disk | undefined;
-  /** Most of what is needed is there already. */
+  /** The host is already installed, so most of the required space is already in use by the cluster. */
   ours: boolean;
 }
 
-/** Directories of one file system share its room, so their needs add up. */
+/** Directories on one file system share its free space, so their requirements add up. */
 function room({ host, wanted, disk, ours }: Question): PreflightFinding[] {
   const systems = new Map<string, { free: number; paths: string[]; least: number; better: number }>();
   for (const { path, least, better } of wanted) {
@@ -128,11 +131,11 @@ function room({ host, wanted, disk, ours }: Question): PreflightFinding[] {
   });
 }
 
-/** Bytes that the audit log and its ten former files come to, with some for others. */
+/** The bytes needed for the audit log and its ten rotated files, with a margin for other logs. */
 const AUDIT_LOGS = 1.5 * GiB;
 
 /** Hardening guides give logs a file system of their own. */
-function auditRoom(host: string, disk: Disk | undefined): PreflightFinding | undefined {
+function auditSpace(host: string, disk: Disk | undefined): PreflightFinding | undefined {
   if (disk === undefined || disk.total === 0 || disk.total >= AUDIT_LOGS) return undefined;
   return finding('warning', host, {
     what: `${disk.path} has ${size(disk.total)} in all, which the audit logs of the API server may fill`,

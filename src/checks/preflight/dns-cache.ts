@@ -1,3 +1,4 @@
+import { DNS_CACHE_FIELD } from '../../addons/cluster-dns.ts';
 import { hasDnsCache } from '../../config/dns-cache.ts';
 import { finding, perNode, several, type PreflightCheck } from './preflight.ts';
 
@@ -11,7 +12,7 @@ export const dnsCache: PreflightCheck = {
       return [
         finding('error', name, {
           what: `its DNS cache is no longer in the cluster file, and DNS lookups would take seconds in pods that still use it: ${several(pods, 'pods')}`,
-          hint: 'Set spec.addons.coredns.nodeLocalCache to retiring and apply, replace these pods (kubectl rollout restart, or delete them), then set it to false.',
+          hint: `Set ${DNS_CACHE_FIELD} to retiring and apply, replace these pods (kubectl rollout restart, or delete them), then set it to false.`,
         }),
       ];
     }),

@@ -1,14 +1,16 @@
 import { groupBy } from '../../base/group.ts';
 import { quote } from '../../base/quote.ts';
-import { admitted, hasFirewall, overlaySource } from '../../components/forwarding.ts';
+import { admitted, hasFirewall } from '../../components/forwarding.ts';
+import { componentsOf } from '../../components/index.ts';
 import { IPVS_LINK } from '../../components/kube-proxy.ts';
+import { podNetworkOf } from '../../components/provider.ts';
 import { isNode } from '../../components/topology.ts';
 import { contains } from '../../config/addresses.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { finding, isOurs, list, perHost, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
-/** Says what we will deal with, so that nobody is surprised by the plan, and refuses what we cannot. */
+/** Warns of firewall settings that the plan will handle, and refuses those that it cannot. */
 export const firewall: PreflightCheck = {
   id: 'firewall',
   title: 'Host firewalls are compatible',
@@ -16,8 +18,10 @@ export const firewall: PreflightCheck = {
     perHost(context, (host, facts) => {
       const { firewall: found, iptables } = facts;
       const { name } = host;
-      const network = context.unadmitted.find(({ host }) => host === name)?.network;
+      const network = context.unlistedNetworks.find(({ host }) => host === name)?.network;
       const active = [...(found.firewalld ? ['firewalld'] : []), ...(found.ufw ? ['ufw'] : [])];
+      const { name: podNetwork, daemon } = podNetworkOf(context);
+      const chains = componentsOf(context).find((component) => component.name === daemon)?.leaves?.chains ?? [];
       const accept = context.cluster.network.forwarding === 'accept';
       return [
         ...beyondUs(context, host, facts),
@@ -46,14 +50,14 @@ export const firewall: PreflightCheck = {
         keptIn(context, host, facts),
         found.nftablesService && active.length === 0
           ? finding('warning', name, {
-              what: 'nftables.service is enabled: every reload of it flushes all rules, those of kube-proxy and flannel too',
+              what: `nftables.service is enabled: every reload of it flushes all rules, those of kube-proxy and ${daemon ? podNetwork : 'the pod network'} too`,
               hint: 'The plan restores them after each start and reload of the service. Preferably, make /etc/nftables.conf flush only its own tables.',
             })
           : undefined,
         found.saved !== undefined
           ? finding('warning', name, {
               what: `${found.saved} contains cluster rules: if one fails to load at the next boot, the host’s own rules are not loaded either`,
-              hint: `Remove them, now and whenever you save the rules: sed -i -E '/(KUBE|FLANNEL|CNI|SLIPWAY)-/d' ${found.saved}`,
+              hint: `Remove them, now and whenever you save the rules: sed -i -E '/(${['KUBE', ...chains, 'CNI', 'SLIPWAY'].join('|')})-/d' ${found.saved}`,
             })
           : undefined,
         network !== undefined
@@ -66,11 +70,11 @@ export const firewall: PreflightCheck = {
     }),
 };
 
-/** Chains that drop what comes in or passes, but for FORWARD of iptables, whose policy is a fact of its own. */
+/** Chains that drop incoming or forwarded packets, except the iptables FORWARD chain, whose policy is a separate fact. */
 const otherDrops = ({ firewall: { dropChains = [] } }: Facts): NonNullable<Facts['firewall']['dropChains']> =>
   dropChains.filter(({ family, table, hook }) => hook !== 'output' && !(family === 'ip' && table === 'filter' && hook === 'forward'));
 
-/** Where a host serves like this already, its administrator has found a way. */
+/** Setups that Slipway cannot handle. If a host already runs like this, its administrator has found a workaround. */
 function beyondUs({ cluster: { network } }: PreflightContext, host: Host, facts: Facts): PreflightFinding[] {
   const hasIpvs = facts.interfaces.some(({ name }) => name === IPVS_LINK);
   return [
@@ -90,7 +94,7 @@ function beyondUs({ cluster: { network } }: PreflightContext, host: Host, facts:
   ].filter((one) => one !== undefined);
 }
 
-/** What a host sends is its administrator's to let out. The ways to other hosts are tried; those to pods cannot be before there are any. */
+/** Outbound rules are left to the administrator. Paths to other hosts are tested, but paths to pods cannot be until pods exist. */
 function keptIn({ cluster: { network } }: PreflightContext, host: Host, facts: Facts): PreflightFinding | undefined {
   const found = facts.firewall.dropChains?.find(({ hook }) => hook === 'output');
   if (found === undefined || isOurs(facts) || !isNode(host)) return undefined;
@@ -101,8 +105,9 @@ function keptIn({ cluster: { network } }: PreflightContext, host: Host, facts: F
 }
 
 /** Only a custom network.nodeCidrs can lack the address. */
-function overlayBlocked({ cluster }: PreflightContext, host: Host, facts: Facts): PreflightFinding | undefined {
-  const source = overlaySource(cluster, host, facts);
+function overlayBlocked(context: PreflightContext, host: Host, facts: Facts): PreflightFinding | undefined {
+  const { cluster } = context;
+  const source = podNetworkOf(context).overlaySource?.(cluster, host, facts);
   if (source === undefined || cluster.network.nodeCidrs.some((network) => contains(network, source))) return undefined;
   return finding('error', host.name, {
     what: `it sends pod traffic from ${source} (${host.interface!}), which is not in network.nodeCidrs, so the other nodes would drop it`,
@@ -110,7 +115,7 @@ function overlayBlocked({ cluster }: PreflightContext, host: Host, facts: Facts)
   });
 }
 
-/** Nodes need br_netfilter, with which the rules of FORWARD see what all bridges pass on. */
+/** Nodes need br_netfilter, which subjects the traffic on all bridges to the FORWARD rules. */
 function guestsCutOff({ cluster: { network } }: PreflightContext, host: Host, facts: Facts): PreflightFinding | undefined {
   const bridges = facts.kernelFeatures.unfilteredBridges ?? [];
   const drops =
@@ -127,7 +132,7 @@ function guestsCutOff({ cluster: { network } }: PreflightContext, host: Host, fa
   });
 }
 
-/** Who is let in to what, as the forwarding component has it. */
+/** Describes which sources are allowed on which ports, as the forwarding component configures them. */
 function opened({ cluster, requiredPorts }: PreflightContext, host: Host): string {
   const { podCidr } = cluster.network;
   const openings = requiredPorts(host).flatMap((port) =>

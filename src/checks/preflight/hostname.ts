@@ -2,7 +2,7 @@ import { sh } from '../../base/quote.ts';
 import { nodeNameComplaint } from '../../config/syntax.ts';
 import { finding, perHost, type PreflightCheck } from './preflight.ts';
 
-/** Whoever reads a node's name finds the host by it, so name and hostname must agree; of a host that was installed already only a warning, as it keeps its name. */
+/** Users find a host by its node name, so it must match the hostname. An installed host keeps its node name, so it only gets a warning. */
 export const hostname: PreflightCheck = {
   id: 'hostname',
   title: 'Hostnames are valid and match the cluster file',

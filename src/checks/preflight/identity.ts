@@ -2,10 +2,10 @@ import { groupBy } from '../../base/group.ts';
 import { interfaceWith, type Facts } from '../../facts/facts.ts';
 import { finding, list, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
-/** Numbers that firmware prints when it has none of its own. */
+/** Placeholder UUIDs that firmware reports when it has no real one. */
 const placeholders = /^(0{8}-(0{4}-){3}0{12}|f{8}-(f{4}-){3}f{12}|03000200-0400-0500-0006-000700080009|not .*)$/;
 
-/** Virtual machines that were cloned without being made anew share what must be unique: DHCP leases, VXLAN addresses and nodes then replace each other. */
+/** Virtual machine clones can share identifiers that must be unique. DHCP leases, VXLAN addresses and nodes then overwrite each other. */
 export const identity: PreflightCheck = {
   id: 'identity',
   title: 'Every host is a distinct machine',
@@ -57,7 +57,7 @@ function macs(context: PreflightContext): PreflightFinding[] {
   );
 }
 
-/** A private address that another host has on an interface as well: two machines would answer for it. */
+/** Finds private addresses that are also assigned to another host, so that two machines would respond. */
 function addresses({ cluster, hosts }: PreflightContext): PreflightFinding[] {
   const claims = cluster.hosts.flatMap(({ name, privateAddress }) => {
     const held = hosts[name]?.interfaces.flatMap((device) => device.addresses.map(({ address }) => address)) ?? [];

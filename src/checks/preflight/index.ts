@@ -1,5 +1,6 @@
 import { SlipwayError, SlipwayErrors } from '../../base/errors.ts';
 import { nearlyAll } from '../../base/words.ts';
+import { chosenProviders } from '../../components/provider.ts';
 import { checkCode, type Finding } from '../check.ts';
 import { architecture } from './architecture.ts';
 import { capacity } from './capacity.ts';
@@ -27,13 +28,14 @@ import { ports } from './ports.ts';
 import { list, type PreflightCheck, type PreflightContext } from './preflight.ts';
 import { reachability } from './reachability.ts';
 import { resolver } from './resolver.ts';
+import { runtime } from './runtime.ts';
 import { selinux } from './selinux.ts';
 import { slipwayVersion } from './slipway-version.ts';
 import { sudo } from './sudo.ts';
 import { swap } from './swap.ts';
 import { sysctls } from './sysctls.ts';
 
-/** Every check, in the order in which findings are shown. They need only what was gathered, and what was tried between the hosts. */
+/** All checks, in the order in which findings are shown. They use only gathered facts and the connectivity test results. */
 export const preflightChecks: readonly PreflightCheck[] = [
   operatingSystem,
   architecture,
@@ -52,6 +54,7 @@ export const preflightChecks: readonly PreflightCheck[] = [
   kernel,
   inotify,
   leftovers,
+  runtime,
   ports,
   nodeNetwork,
   networks,
@@ -71,7 +74,8 @@ export const preflightChecks: readonly PreflightCheck[] = [
 export function preflight(context: PreflightContext, checks = preflightChecks): readonly Finding[] {
   const findings = new Map<string, Finding>();
   for (const check of checks) {
-    for (const found of check.run(context)) {
+    const added = chosenProviders(context).flatMap(({ preflight: own }) => own?.[check.id]?.(context) ?? []);
+    for (const found of [...check.run(context), ...added]) {
       const key = JSON.stringify([check.id, found.severity, found.what, found.hint]);
       findings.set(key, { check: check.id, ...found, hosts: [...(findings.get(key)?.hosts ?? []), ...found.hosts] });
     }
@@ -80,7 +84,7 @@ export function preflight(context: PreflightContext, checks = preflightChecks): 
   return [...all.filter(({ severity }) => severity === 'error'), ...all.filter(({ severity }) => severity === 'warning')];
 }
 
-/** The refusal that the errors among the findings amount to; undefined when there are none. `all`: the names of the cluster's hosts. */
+/** Combines the error findings into one refusal, or returns undefined if there are none. `all` names the cluster's hosts. */
 export function preflightError(findings: readonly Finding[], all: readonly string[]): SlipwayErrors | undefined {
   const errors = findings.filter(({ severity }) => severity === 'error');
   if (errors.length === 0) return undefined;

@@ -1,6 +1,6 @@
 import { finding, perHost, type PreflightCheck } from './preflight.ts';
 
-/** That of Debian 11, the oldest with which nodes were seen to work. */
+/** The systemd version of Debian 11, the oldest that nodes are known to work with. */
 const oldest = 247;
 
 export const initSystem: PreflightCheck = {

@@ -1,12 +1,12 @@
 import { finding, perNode, type PreflightCheck } from './preflight.ts';
 
-/** A limit of the machine and each user: the kubelet, containerd, systemd and every pod that watches files as root take from one budget. */
+/** The limit is per machine and user: the kubelet, the runtime, systemd and every pod that watches files as root share it. */
 export const inotify: PreflightCheck = {
   id: 'inotify',
   title: 'The inotify instance limit is high enough',
   run: (context) =>
     perNode(context, ({ name }, { container, kernelFeatures: { inotifyInstances } }) => {
-      // A container shares the budget of its machine with its siblings, and cannot raise it.
+      // A container shares its machine's limit with the other containers, and cannot raise it.
       const least = container === undefined ? 128 : 1024;
       if (inotifyInstances >= least) return [];
       return [

@@ -5,68 +5,41 @@ import type { Cluster } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { finding, isOurs, list, perNode, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
-/** The packages of Ubuntu and of the RHEL family, for the kernel that runs. */
+/** The Ubuntu and RHEL-family packages for the running kernel. */
 const EXTRA_MODULES = 'linux-modules-extra-$(uname -r) or kernel-modules-extra-$(uname -r)';
 
-interface Need {
+export interface KernelNeed {
   missing(facts: Facts): boolean;
   /** Undefined: always needed. */
   when?(cluster: Cluster): boolean;
-  /** The module that has it, where it is not built in. */
+  /** The module that provides the feature, unless it is built in. */
   module?: string;
   what: string;
   hint: string;
 }
 
-const load = (module: string): string =>
+export const loadHint = (module: string): string =>
   `Try modprobe ${module}; where the module is missing, install the distribution's full kernel (such as ${EXTRA_MODULES}), and in a container let the machine load it.`;
 
-const needs: readonly Need[] = [
+const needs: readonly KernelNeed[] = [
   {
     missing: ({ kernelFeatures }) => !kernelFeatures.overlay,
     module: 'overlay',
     what: 'the kernel has no overlay file system, which containers require',
-    hint: load('overlay'),
+    hint: loadHint('overlay'),
   },
   {
     missing: ({ kernelFeatures }) => !kernelFeatures.bridgeNetfilter,
     module: 'br_netfilter',
     what: 'the kernel has no br_netfilter, without which Services fail between pods of one node',
-    hint: load('br_netfilter'),
-  },
-  {
-    when: ({ network }) => network.flannel.backend === 'vxlan',
-    missing: ({ kernelFeatures }) => !kernelFeatures.vxlan,
-    module: 'vxlan',
-    what: 'the kernel cannot make VXLAN interfaces (network.flannel.backend: vxlan)',
-    hint: `${load('vxlan')} Or choose backend: host-gw when all hosts are in one network.`,
-  },
-  {
-    when: ({ network }) => network.flannel.backend === 'wireguard',
-    missing: ({ kernelFeatures }) => !kernelFeatures.wireguard,
-    module: 'wireguard',
-    what: 'the kernel cannot make WireGuard interfaces (network.flannel.backend: wireguard)',
-    hint: `${load('wireguard')} Or choose backend: vxlan.`,
-  },
-  {
-    when: ({ network }) => network.flannel.backend === 'udp',
-    missing: ({ kernelFeatures }) => kernelFeatures.tun === false,
-    what: '/dev/net/tun is missing (network.flannel.backend: udp)',
-    hint: `${load('tun')} Or choose backend: vxlan.`,
-  },
-  {
-    when: ({ network }) => network.flannel.backend === 'udp',
-    // flannel, pkg/backend/udp/udp.go
-    missing: ({ arch }) => arch !== 'amd64',
-    what: 'flanneld has no network.flannel.backend: udp for this architecture, only for amd64',
-    hint: 'Choose backend: vxlan.',
+    hint: loadHint('br_netfilter'),
   },
   {
     when: ({ network }) => network.proxy.mode === 'ipvs',
     missing: ({ kernelFeatures }) => !kernelFeatures.ipvs,
     module: 'ip_vs',
     what: 'the kernel has no IPVS (network.proxy.mode: ipvs)',
-    hint: `${load('ip_vs')} Or choose mode: iptables.`,
+    hint: `${loadHint('ip_vs')} Or choose mode: iptables.`,
   },
   {
     when: ({ network }) => network.proxy.mode === 'nftables',
@@ -76,7 +49,15 @@ const needs: readonly Need[] = [
   },
 ];
 
-/** One that is loaded serves until the next boot: that must not keep a cluster from being mended. */
+export const unmetNeeds = (
+  among: readonly KernelNeed[],
+  { cluster, host, facts }: { cluster: Cluster; host: string; facts: Facts },
+): (PreflightFinding | undefined)[] =>
+  among
+    .filter((need) => need.when?.(cluster) ?? true)
+    .map(({ missing, module, what, hint }) => (missing(facts) ? finding('error', host, { what, hint }) : barred(host, facts, module)));
+
+/** A blocked module that is already loaded works until the next boot. That is only a warning, so that it does not block a repair. */
 function barred(host: string, facts: Facts, wanted: string | undefined): PreflightFinding | undefined {
   const { barred: all = [], unloaded = [] } = facts.kernelFeatures;
   const found = all.find(({ module }) => module === wanted);
@@ -88,7 +69,7 @@ function barred(host: string, facts: Facts, wanted: string | undefined): Preflig
   });
 }
 
-/** The kubelet ends without these kernel parameters (protectKernelDefaults), and without the kernel's log, where it looks for processes that were killed for memory. */
+/** The kubelet exits without these kernel parameters (protectKernelDefaults), or without the kernel log, which it reads for OOM kills. */
 function confined(context: PreflightContext, host: string, facts: Facts): (PreflightFinding | undefined)[] {
   const { lacks = [] } = facts.kernelFeatures;
   const found = context.sysctlsOn(host);
@@ -122,11 +103,7 @@ export const kernel: PreflightCheck = {
       const { cgroup, cgroupControllers } = facts.kernelFeatures;
       const off = controllers.filter((controller) => cgroupControllers !== undefined && !cgroupControllers.includes(controller));
       return [
-        ...needs
-          .filter((need) => need.when?.(context.cluster) ?? true)
-          .map(({ missing, module, what, hint }) =>
-            missing(facts) ? finding('error', name, { what, hint }) : barred(name, facts, module),
-          ),
+        ...unmetNeeds(needs, { cluster: context.cluster, host: name, facts }),
         ...confined(context, name, facts),
         off.length > 0
           ? finding('error', name, {

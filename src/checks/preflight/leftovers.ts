@@ -1,7 +1,8 @@
-import { overridingCni } from '../../components/cni.ts';
-import { finding, isOurs, list, perHost, type PreflightCheck } from './preflight.ts';
+import { componentsOf } from '../../components/index.ts';
+import type { Facts } from '../../facts/facts.ts';
+import { finding, isOurs, list, perHost, type PreflightCheck, type PreflightFinding } from './preflight.ts';
 
-/** How each kind of installation is taken away by its own means. */
+/** How to uninstall each kind of installation with its own tools. */
 const origins: Readonly<Record<string, string>> = {
   kubeadm: 'Run kubeadm reset -f there, then remove /etc/kubernetes, /etc/cni/net.d and /var/lib/etcd.',
   k3s: 'Run k3s-uninstall.sh (a server) or k3s-agent-uninstall.sh (an agent) there.',
@@ -17,62 +18,51 @@ const origins: Readonly<Record<string, string>> = {
   openshift: 'Reinstall this host.',
 };
 
-/** What any of those may leave, and what we leave ourselves. */
-const unclear: Readonly<Record<string, { what: string; hint: string }>> = {
-  kubernetes: {
-    what: 'files from an unknown Kubernetes installation exist',
-    hint: 'If they are no longer needed, remove these paths. Keep files referenced by custom flags outside /etc/kubernetes.',
-  },
-  cni: {
-    what: 'another CNI configuration exists',
-    hint: 'Remove the file if nothing uses it: the container runtime takes the first configuration it finds.',
-  },
-};
-
 export const leftovers: PreflightCheck = {
   id: 'leftovers',
   title: 'No conflicting installation exists',
-  run: (context) =>
-    perHost(context, ({ name }, facts) => {
-      const paths = (of: string): string[] =>
-        of === 'cni' ? overridingCni(facts) : facts.leftovers.filter((one) => one.of === of).map(({ path }) => path);
+  run(context) {
+    const managed = componentsOf(context).map(({ name }) => `/${name}.service`);
+    return perHost(context, ({ name }, facts) => {
+      const paths = (of: string): string[] => facts.leftovers.filter((one) => one.of === of).map(({ path }) => path);
       const known = Object.entries(origins).flatMap(([of, hint]) =>
         paths(of).length === 0 ? [] : [finding('error', name, { what: `traces of ${of} are there: ${list(paths(of))}`, hint })],
       );
-      const containerd = facts.containerdBeside ? paths('containerd') : [];
-      const units = [...paths('unit'), ...(facts.containerdBeside ? [] : paths('containerd'))];
-      // On a host of ours a unit file that does not look like ours is one that somebody damaged, which apply mends; a drop-in is the administrator's wish.
-      const dropIns = isOurs(facts) ? units.filter((path) => !path.endsWith('.service')) : [];
-      const packaged = isOurs(facts) && !facts.containerdBeside ? paths('containerd').filter((path) => !path.startsWith('/etc/')) : [];
+      const units = paths('unit').filter((path) => managed.some((unit) => path.includes(unit)));
       return [
         ...known,
-        ...(known.length > 0 || isOurs(facts) ? [] : Object.entries(unclear))
-          .filter(([of]) => paths(of).length > 0)
-          .map(([of, { what, hint }]) => finding('error', name, { what: `${what}: ${list(paths(of))}`, hint })),
-        dropIns.length === 0
-          ? undefined
-          : finding('warning', name, {
-              what: `drop-ins override units managed by Slipway: ${list(dropIns)}`,
-              hint: 'They are kept and remain in effect. Put flags in spec.components, where they are validated and applied to every host.',
-            }),
-        units.length === 0 || isOurs(facts)
-          ? undefined
-          : finding('error', name, {
-              what: `existing units or drop-ins use the names of Slipway’s units: ${list(units)}`,
-              hint: 'Stop them and remove them, with the package that installed them (dpkg -S or rpm -qf shows which).',
-            }),
-        packaged.length === 0
-          ? undefined
-          : finding('warning', name, {
-              what: `a package installed another containerd (${list(packaged)}) with the same unit name: removing it stops Slipway’s containerd`,
-              hint: 'Keep Slipway’s config.toml if a package upgrade asks, and run slipway repair after removing the package.',
-            }),
-        containerd.length === 0
-          ? undefined
-          : finding('warning', name, {
-              what: `another containerd${facts.firewall.docker ? " (docker's)" : ''} is installed: ${list(containerd)}`,
-              hint: 'It is left alone: Slipway’s containerd runs alongside it as slipway-containerd.service, with its own socket and directories.',
-            }),
+        isUnexplained(facts) && paths('kubernetes').length > 0
+          ? finding('error', name, {
+              what: `files from an unknown Kubernetes installation exist: ${list(paths('kubernetes'))}`,
+              hint: 'If they are no longer needed, remove these paths. Keep files referenced by custom flags outside /etc/kubernetes.',
+            })
+          : undefined,
+        ...unitConflicts(name, facts, units),
       ];
-    }),
+    });
+  },
 };
+
+/** Whether neither Slipway nor a known installer accounts for the Kubernetes files on a host. */
+export const isUnexplained = (facts: Facts): boolean => !isOurs(facts) && !facts.leftovers.some(({ of }) => Object.hasOwn(origins, of));
+
+/** The findings for unit files and drop-ins that Slipway did not write, with the names of its units. */
+export function unitConflicts(host: string, facts: Facts, paths: readonly string[]): PreflightFinding[] {
+  if (paths.length === 0) return [];
+  if (!isOurs(facts))
+    return [
+      finding('error', host, {
+        what: `existing units or drop-ins use the names of Slipway’s units: ${list(paths)}`,
+        hint: 'Stop them and remove them, with the package that installed them (dpkg -S or rpm -qf shows which).',
+      }),
+    ];
+  // On an installed host, apply repairs an edited unit file. A drop-in is the administrator's choice.
+  const dropIns = paths.filter((path) => !path.endsWith('.service'));
+  if (dropIns.length === 0) return [];
+  return [
+    finding('warning', host, {
+      what: `drop-ins override units managed by Slipway: ${list(dropIns)}`,
+      hint: 'They are kept and remain in effect. Put flags in spec.components, where they are validated and applied to every host.',
+    }),
+  ];
+}

@@ -12,7 +12,7 @@ export const memory: PreflightCheck = {
     perHost(context, ({ name, roles }, { memory: { total } }) => {
       const controlPlane = roles.includes('control-plane') || roles.includes('etcd');
       const least = controlPlane ? needed.controlPlane : needed.worker;
-      // Firmware and kernel keep some for themselves: a machine sold as 1.5 GiB shows less.
+      // Firmware and the kernel reserve some memory, so a machine sold as 1.5 GiB reports less.
       if (total >= least * 0.93) return [];
       const what = `it has ${size(total)} of memory; a ${controlPlane ? 'control plane' : 'worker'} should have ${size(least)}`;
       return [finding('warning', name, { what, hint: 'Give it more memory, or expect processes to be killed under load.' })];

@@ -1,21 +1,25 @@
+import { podNetworkOf } from '../../components/provider.ts';
 import { isEtcdMember, isNode } from '../../components/topology.ts';
-import { contains, isIPv4, networkOf } from '../../config/addresses.ts';
+import { isIPv4 } from '../../config/addresses.ts';
 import type { Host } from '../../config/cluster.ts';
 import { interfaceWith, type Facts } from '../../facts/facts.ts';
 import { finding, isOurs, list, perHost, type PreflightCheck, type PreflightContext, type PreflightFinding } from './preflight.ts';
 
-/** The private address drives the node's address, etcd's and the API's URLs, and flannel alike: it must be the host's own, and lead to the others. */
+/**
+ * The private address is used for the node address, the etcd and API URLs, and the pod network. It must be assigned to the host, with
+ * routes to the other hosts.
+ */
 export const nodeNetwork: PreflightCheck = {
   id: 'node-network',
   title: 'Private addresses exist and have routes to each other',
   run: (context) =>
     perHost(context, (host, facts) => {
-      const wrong = own(host, facts);
+      const wrong = own(context, host, facts);
       return wrong === undefined ? [device(context, host, facts), ...ways(context, host, facts)] : [wrong];
     }),
 };
 
-function own({ name, privateAddress }: Host, facts: Facts): PreflightFinding | undefined {
+function own(context: PreflightContext, { name, privateAddress }: Host, facts: Facts): PreflightFinding | undefined {
   const present = facts.interfaces
     .filter(({ name: device }) => device !== 'lo')
     .flatMap(({ addresses }) => addresses.map(({ address }) => address));
@@ -23,7 +27,7 @@ function own({ name, privateAddress }: Host, facts: Facts): PreflightFinding | u
   const hint =
     usable.length === 0 ? 'Give the host an IPv4 address.' : `Set privateAddress in the cluster file to one of its own: ${list(usable)}.`;
   if (privateAddress === undefined) return finding('error', name, { what: 'it has no IPv4 address that the other nodes could use', hint });
-  if (!isIPv4(privateAddress))
+  if (!podNetworkOf(context).addressFamilies.includes(isIPv4(privateAddress) ? 'IPv4' : 'IPv6'))
     return finding('error', name, {
       what: `its private address ${privateAddress} is not an IPv4 address; IPv6 clusters are not supported yet`,
       hint,
@@ -40,7 +44,9 @@ function own({ name, privateAddress }: Host, facts: Facts): PreflightFinding | u
   });
 }
 
-function device({ cluster }: PreflightContext, host: Host, facts: Facts): PreflightFinding | undefined {
+function device(context: PreflightContext, host: Host, facts: Facts): PreflightFinding | undefined {
+  const { cluster } = context;
+  const { daemon } = podNetworkOf(context);
   if (host.interface === undefined) return undefined;
   const device = facts.interfaces.find(({ name }) => name === host.interface);
   const others = list(facts.interfaces.filter(({ name, up }) => name !== 'lo' && up).map(({ name }) => name));
@@ -54,9 +60,9 @@ function device({ cluster }: PreflightContext, host: Host, facts: Facts): Prefli
       what: `its interface ${host.interface} is down`,
       hint: `Run ip link set ${host.interface} up, or set interface in the cluster file to one of: ${others}.`,
     });
-  if (isNode(host) && !device.addresses.some(({ address }) => isIPv4(address)))
+  if (daemon !== undefined && isNode(host) && !device.addresses.some(({ address }) => isIPv4(address)))
     return finding('error', host.name, {
-      what: `its interface ${host.interface} has no IPv4 address, without which flanneld does not start`,
+      what: `its interface ${host.interface} has no IPv4 address, without which ${daemon} does not start`,
       hint: `Give it one, the private one for instance: ip address add ${host.privateAddress!}/32 dev ${host.interface}, and the same in its network configuration.`,
     });
   const nodes = new Set(cluster.hosts.flatMap((other) => (other !== host && isNode(other) ? [other.privateAddress] : [])));
@@ -88,7 +94,8 @@ function ways({ cluster }: PreflightContext, host: Host, facts: Facts): Prefligh
     );
   if (other.length > 0) {
     const { source, device } = facts.routesTo[other[0]!.privateAddress!]!;
-    // etcd compares where a peer comes from with its certificate (checkCertSAN in client/pkg/transport). A member that serves has passed that, by DNS.
+    // etcd checks a peer's source address against its certificate (checkCertSAN in client/pkg/transport). A member that is already running
+    // has passed that check through DNS.
     const isRefused = !isOurs(facts) && isEtcdMember(host) && other.some(isEtcdMember);
     answers.push(
       finding(isRefused ? 'error' : 'warning', host.name, {
@@ -96,21 +103,6 @@ function ways({ cluster }: PreflightContext, host: Host, facts: Facts): Prefligh
         hint: `Set privateAddress to ${source} in the cluster file, or the other hosts' private addresses to the network of ${host.privateAddress!}.`,
       }),
     );
-  }
-  if (cluster.network.flannel.backend === 'host-gw' && isNode(host)) {
-    const networks = facts.interfaces.flatMap(({ addresses }) =>
-      addresses.filter(({ address }) => isIPv4(address)).map(({ address, prefix }) => networkOf(`${address}/${prefix}`)),
-    );
-    const far = peers
-      .filter(isNode)
-      .filter(({ privateAddress }) => isIPv4(privateAddress!) && !networks.some((network) => contains(network, privateAddress!)));
-    if (far.length > 0)
-      answers.push(
-        finding('error', host.name, {
-          what: `${list(far.map(({ name }) => name))} ${far.length === 1 ? 'is' : 'are'} not in one network with it (network.flannel.backend: host-gw)`,
-          hint: 'host-gw needs all nodes in one layer 2 network: choose backend: vxlan.',
-        }),
-      );
   }
   return answers;
 }

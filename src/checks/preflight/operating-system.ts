@@ -1,4 +1,4 @@
-import { osModule, osRefusal, supportedSystems } from '../../facts/os/index.ts';
+import { osModule, osRefusal, supportedDistributions } from '../../facts/os/index.ts';
 import { finding, perHost, type PreflightCheck } from './preflight.ts';
 
 export const operatingSystem: PreflightCheck = {
@@ -11,7 +11,7 @@ export const operatingSystem: PreflightCheck = {
         return [
           finding('error', name, {
             what: `${facts.os.prettyName} is not supported: ${osRefusal(facts)!}`,
-            hint: `Use one of: ${supportedSystems}.`,
+            hint: `Use one of: ${supportedDistributions}.`,
           }),
         ];
       if (!facts.commands.includes(system.packageCommand))

@@ -2,11 +2,12 @@ import { fold, type Bundle } from '../network/fold.ts';
 import { mtuOf, orSetMtu } from './mtu.ts';
 import { finding, list, several, type PreflightCheck } from './preflight.ts';
 
-/** What was tried with packets that must not be cut up: a smaller line between two hosts lets small packets pass, and large ones vanish. */
+/** Reports the tests with unfragmented packets: a link with a smaller MTU passes small packets and silently drops large ones. */
 export const pathMtu: PreflightCheck = {
   id: 'path-mtu',
   title: 'The path MTU between hosts is large enough for pod traffic',
-  run({ network, cluster, hosts }) {
+  run(context) {
+    const { network, cluster, hosts } = context;
     if (network === undefined) return [];
     const short = network.sizes.filter(({ needed, passed }) => passed < needed);
     const carried = Math.min(...short.map(({ passed }) => passed));
@@ -24,7 +25,7 @@ export const pathMtu: PreflightCheck = {
           const [needed, passed] = JSON.parse(one) as [number, number];
           return finding('warning', [], {
             what: `packets of ${needed} bytes do not pass ${way({ from, to, both })}, ${passed} do; the MTU of their interfaces is ${interfaces([...from, ...to])}`,
-            hint: `Give the interfaces and the network between them the same MTU${orSetMtu(cluster, carried)}: large packets between pods of those nodes are lost otherwise.`,
+            hint: `Give the interfaces and the network between them the same MTU${orSetMtu(context, carried)}: large packets between pods of those nodes are lost otherwise.`,
           });
         }),
     );

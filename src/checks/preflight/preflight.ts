@@ -1,4 +1,5 @@
 import type { PortSpec } from '../../components/component.ts';
+import type { DeclaredProvider } from '../../components/provider.ts';
 import { isNode } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
 import type { Facts } from '../../facts/facts.ts';
@@ -16,32 +17,42 @@ export interface RequiredPort {
   address?: PortSpec['address'];
 }
 
-/** What preflight checks look at. Hosts whose facts were not gathered are not judged. */
+/** The input of the preflight checks. Hosts whose facts were not gathered are not checked. */
 export interface PreflightContext {
-  /** With final names and addresses: see normalise. */
+  /** With final names and addresses: see normalize. */
   cluster: Cluster;
+  providers: readonly (DeclaredProvider & PreflightExtension)[];
+  /** What a probe printed on this host; undefined if the host's state was not read. */
+  probed(host: string, probe: string): string | undefined;
   /** By final name. */
   hosts: Readonly<Record<string, Facts>>;
   requiredPorts(host: Host): readonly RequiredPort[];
-  /** Commands of our own daemons as the kernel knows them (15 characters), which may hold their ports on a host of ours. */
+  /** The process names of Slipway's daemons, cut to the kernel's 15 characters. They may hold their ports on an installed host. */
   ownProcesses: ReadonlySet<string>;
   /** Commands that a phase installs when they are missing. */
   installs: ReadonlySet<string>;
-  /** Networks of hosts of which the firewalls admit these hosts' addresses alone. */
-  unadmitted: readonly { host: string; network: string }[];
-  /** Whether the run tells this host's firewall of newcomers. */
+  /** Hosts whose network is not in the firewall allow-list: only their own addresses are allowed. */
+  unlistedNetworks: readonly { host: string; network: string }[];
+  /** Whether this run adds new hosts to this host's firewall allow-list. */
   isTold(host: string): boolean;
-  /** Of the kernel parameters that nodes need, those that the host was read to have. */
+  /** The host's current values of the kernel parameters that nodes need. */
   sysctlsOn(host: string): Readonly<Record<string, string>>;
-  /** The pods that run on this host and ask its DNS cache; none for a run that leaves the cache where it is. */
+  /** The pods on this host that use its DNS cache. Empty for a run that leaves the cache in place. */
   dnsCachePods(host: string): readonly string[];
-  /** Of the Slipway that asks, where it is about to change hosts. */
+  /** The version of the running Slipway, if it is about to change hosts. */
   ownVersion?: string;
-  /** What was tried between hosts; undefined where nothing was. */
+  /** The connectivity test results; undefined if nothing was tested. */
   network?: Measured | undefined;
 }
 
 export type PreflightFinding = Omit<Finding, 'check'>;
+
+/** What a provider adds to preflight. */
+export interface PreflightExtension {
+  /** Further findings, by the id of the check that reports them. */
+  preflight?: Readonly<Record<string, (context: PreflightContext) => readonly PreflightFinding[]>> | undefined;
+}
+
 export type PreflightCheck = Check<PreflightContext>;
 
 /** A finding about one host. */
@@ -53,7 +64,7 @@ export function finding(
   return { severity, hosts: typeof host === 'string' ? [host] : host, ...text };
 }
 
-/** Asks the same question of every host that was gathered, in the order of the cluster file. */
+/** Runs a check on every gathered host, in the order of the cluster file. */
 export function perHost(
   { cluster, hosts }: PreflightContext,
   ask: (host: Host, facts: Facts) => readonly (PreflightFinding | undefined)[],
@@ -64,10 +75,10 @@ export function perHost(
   });
 }
 
-/** The same of what only pods, their runtime and the kubelet need: a host with etcd alone is not asked. */
+/** Like `perHost`, for requirements of pods, the runtime and the kubelet. Dedicated etcd hosts are skipped. */
 export const perNode: typeof perHost = (context, ask) => perHost(context, (host, facts) => (isNode(host) ? ask(host, facts) : []));
 
-/** Whether we have installed something on this host before. */
+/** Whether Slipway has installed anything on this host before. */
 export function isOurs(facts: Facts): boolean {
   return facts.leftovers.some(({ of }) => of === 'slipway');
 }

@@ -1,34 +1,35 @@
 import { groupBy } from '../../base/group.ts';
-import { hasFirewall, keepsOut, overlayPort } from '../../components/forwarding.ts';
+import { hasFirewall, firewallBlocks } from '../../components/forwarding.ts';
+import { podNetworkOf } from '../../components/provider.ts';
 import { fold, type Bundle } from '../network/fold.ts';
 import type { Need } from '../network/measured.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { finding, isOurs, list, several, type PreflightCheck } from './preflight.ts';
 
-/** What was tried with real listeners, between exactly the hosts and for exactly the ports that the components declare. */
+/** Reports the tests with real listeners, for exactly the hosts and ports that the components declare. */
 export const reachability: PreflightCheck = {
   id: 'reachability',
   title: 'Hosts can reach each other on the required ports',
-  run({ cluster, network, hosts, isTold }) {
+  run(context) {
+    const { cluster, network, hosts, isTold } = context;
     if (network === undefined) return [];
+    const { overlayPort } = podNetworkOf(context).traffic(cluster);
     const addresses = new Map(cluster.hosts.map(({ name, privateAddress }) => [name, privateAddress!]));
-    /** By a firewall that has not been told of the caller: until then it is no wonder that nothing arrives. */
-    const isUnadmitted = ({ from, to, port }: Need): boolean => {
+    /** Whether the target's firewall does not allow the source yet, in which case a blocked connection is expected. */
+    const isUnlisted = ({ from, to, port }: Need): boolean => {
       const facts = hosts[to];
       if (facts === undefined) return false;
       if (!isOurs(facts)) return hasFirewall(facts);
-      return (hasFirewall(facts) || port === overlayPort(cluster)) && keepsOut(facts, addresses.get(from)!, port);
+      return (hasFirewall(facts) || port === overlayPort) && firewallBlocks(facts, addresses.get(from)!, port);
     };
     const closed = network.passages.filter(({ state }) => state === 'blocked');
-    const isExcused = (passage: (typeof closed)[number]): boolean => passage.why !== FORBIDDEN && isUnadmitted(passage);
+    const isExcused = (passage: (typeof closed)[number]): boolean => passage.why !== FORBIDDEN && isUnlisted(passage);
     const blocked = closed.filter((passage) => !isExcused(passage));
-    const untold = [
-      ...new Set(
-        closed.filter((passage) => isUnadmitted(passage) && isOurs(hosts[passage.to]!) && !isTold(passage.to)).map(({ to }) => to),
-      ),
+    const notUpdated = [
+      ...new Set(closed.filter((passage) => isUnlisted(passage) && isOurs(hosts[passage.to]!) && !isTold(passage.to)).map(({ to }) => to)),
     ];
     const untried = [...new Set(closed.filter(isExcused).map(({ to }) => to))].filter((host) => !isOurs(hosts[host]!));
-    // The reason differs between hosts that are not reached and hosts that refuse; it is no part of what is told together.
+    // Unreachable hosts and hosts that refuse connections have different reasons, so they are grouped separately.
     const bundles = [...groupBy(blocked, ({ why }) => why ?? '')].flatMap(([why, alike]) =>
       fold(alike.map(({ from, to, protocol, port, by }) => ({ from, to, what: `${protocol} port ${port} (${by})` }))).map((bundle) => ({
         ...bundle,
@@ -37,13 +38,13 @@ export const reachability: PreflightCheck = {
     );
     return [
       ...bundles.map((bundle) =>
-        finding('error', [], { what: `${sentence(bundle)}: ${words(bundle.why)}`, hint: wayOut(bundle, hosts, bundle.why) }),
+        finding('error', [], { what: `${sentence(bundle)}: ${words(bundle.why)}`, hint: firewallHint(bundle, hosts, bundle.why) }),
       ),
-      ...(untold.length === 0
+      ...(notUpdated.length === 0
         ? []
         : [
             finding('error', [], {
-              what: `the firewall of ${several(untold)} does not allow the new hosts yet, and this run would not update it`,
+              what: `the firewall of ${several(notUpdated)} does not allow the new hosts yet, and this run would not update it`,
               hint: 'Add them with slipway join, or run slipway apply without --limit.',
             }),
           ]),
@@ -71,7 +72,7 @@ function sentence({ from, to, what, both }: Bundle): string {
   return `${several(from)} ${from.length === 1 ? 'does' : 'do'} not reach ${several(to)} on ${list(what)}`;
 }
 
-/** The kernel's words, as a reader without the manual understands them. */
+/** Translates the kernel's error message into plain words. */
 function words(why: string): string {
   switch (why) {
     case 'Connection timed out':
@@ -83,7 +84,7 @@ function words(why: string): string {
   }
 }
 
-function wayOut({ from, to, what, both }: Bundle, hosts: Readonly<Record<string, Facts>>, why: string): string {
+function firewallHint({ from, to, what, both }: Bundle, hosts: Readonly<Record<string, Facts>>, why: string): string {
   if (why === FORBIDDEN) return `Allow it in the firewall of ${several(from)}; iptables-save and nft list ruleset show its rules.`;
   const ports = list(what.map((one) => one.replace(/^(\w+) port (\d+).*/, '$1 $2')));
   const ends = both ? [...from, ...to] : to;

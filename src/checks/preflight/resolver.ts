@@ -1,8 +1,8 @@
-import { asksNodes } from '../../components/coredns.ts';
+import { CLUSTER_DNS, forwardsToNodes } from '../../addons/cluster-dns.ts';
 import { isNode } from '../../components/topology.ts';
 import { finding, list, perNode, type PreflightCheck, type PreflightContext } from './preflight.ts';
 
-/** A pod gets the first so many name servers of its node (kubernetes, MaxDNSNameservers in pkg/apis/core/validation). */
+/** A pod gets only this many of its node's name servers (kubernetes, MaxDNSNameservers in pkg/apis/core/validation). */
 const OF_PODS = 3;
 
 export const resolver: PreflightCheck = {
@@ -21,14 +21,14 @@ export const resolver: PreflightCheck = {
         return [
           finding('warning', name, {
             what: othersHaveOne(context)
-              ? `${path} lists no name server, though other nodes have one: slipway apply keeps CoreDNS off this node`
+              ? `${path} lists no name server, though other nodes have one: slipway apply keeps ${CLUSTER_DNS} off this node`
               : `${path} lists no name server: pods will resolve only cluster names`,
             hint: 'Where there is one, add a line such as nameserver 192.0.2.53.',
           }),
         ];
       const reachable = nameservers.findIndex(isForPods);
       if (reachable !== -1 && reachable < OF_PODS) return [];
-      const severity = asksNodes(context.cluster) ? 'error' : 'warning';
+      const severity = forwardsToNodes(context.cluster) ? 'error' : 'warning';
       if (reachable !== -1)
         return [
           finding(severity, name, {
@@ -36,7 +36,7 @@ export const resolver: PreflightCheck = {
             hint: `Move ${nameservers[reachable]!} up.`,
           }),
         ];
-      // CoreDNS would take its own loopback address for its upstream, find the loop and stop.
+      // The cluster's DNS server would forward to its own loopback address, detect the loop and exit.
       const isLocal = nameservers.every((server) => /^127\.|^::1$/.test(server));
       return [
         finding(severity, name, {
@@ -49,8 +49,8 @@ export const resolver: PreflightCheck = {
     }),
 };
 
-/** They have IPv4 addresses alone, and a loopback of their own. */
+/** Pods have only IPv4 addresses, and their own loopback interface. */
 const isForPods = (server: string): boolean => !server.startsWith('127.') && !server.includes(':');
 
 const othersHaveOne = ({ cluster, hosts }: PreflightContext): boolean =>
-  asksNodes(cluster) && cluster.hosts.some((host) => isNode(host) && (hosts[host.name]?.resolvConf.nameservers.length ?? 0) > 0);
+  forwardsToNodes(cluster) && cluster.hosts.some((host) => isNode(host) && (hosts[host.name]?.resolvConf.nameservers.length ?? 0) > 0);

@@ -1,6 +1,7 @@
+import { endpointOf } from '../../components/provider.ts';
 import { finding, isOurs, perHost, type PreflightCheck } from './preflight.ts';
 
-/** We never switch it off; and what its policy has for HAProxy and for programs under /opt was never seen to let a node work. */
+/** Slipway never disables SELinux, and a node does not work under the distributions' policies. */
 export const selinux: PreflightCheck = {
   id: 'selinux',
   title: 'SELinux',
@@ -9,7 +10,7 @@ export const selinux: PreflightCheck = {
       facts.selinux === 'enforcing' || facts.boot?.selinux
         ? [
             finding(isOurs(facts) ? 'warning' : 'error', name, {
-              what: `SELinux is enforcing${facts.selinux === 'enforcing' ? '' : ' from the next boot on'}, and its policy blocks HAProxy from the API ports`,
+              what: `SELinux is enforcing${facts.selinux === 'enforcing' ? '' : ' from the next boot on'}, and its policy blocks ${endpointOf(context).program ?? 'the nodes'} from the API ports`,
               hint: 'Make it permissive (setenforce 0, and SELINUX=permissive in /etc/selinux/config). With a policy of your own: --skip-check selinux; ausearch -m avc -ts recent shows what it denies.',
             }),
           ]

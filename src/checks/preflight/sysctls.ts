@@ -10,10 +10,10 @@ const lastOfEachFile = <Line extends { place: string; key: string }>(lines: read
   ...new Map(lines.map((line) => [`${fileOf(line.place)} ${line.key}`, line])).values(),
 ];
 
-/** What tuned and `sysctl --system` read behind all others: sysctl(8). */
+/** tuned and `sysctl --system` read this file after all others: sysctl(8). */
 const LAST = '/etc/sysctl.conf';
 
-/** Of all files the last one counts, by name and wherever it lies: sysctl.d(5). */
+/** The file whose name sorts last wins, whichever directory it is in: sysctl.d(5). */
 export const sysctls: PreflightCheck = {
   id: 'sysctls',
   title: 'Required kernel parameters persist after a reboot',

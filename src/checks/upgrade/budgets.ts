@@ -1,27 +1,26 @@
 import { groupBy } from '../../base/group.ts';
 import { several } from '../../base/words.ts';
-import { HELD_PODS, heldPods } from '../../view/held-pods.ts';
+import { guardedPods } from '../../view/workloads.ts';
 import { finding, type UpgradeCheck } from './rehearsal.ts';
 
-/** What no check can see beforehand: Longhorn and Rook do so. */
+/** No check can predict this. Longhorn and Rook do it. */
 export const UNLESS_LIFTED = 'unless an operator lifts the budget when its node is drained';
 
-/** A budget that wants all pods that there are lets none go, whoever waits how long; one whose pods are not all healthy may still come to it. */
+/** A PodDisruptionBudget that requires all of its pods never allows an eviction. One with unhealthy pods may allow it later. */
 export const budgets: UpgradeCheck = {
   id: 'budgets',
   title: 'PodDisruptionBudgets allow eviction',
-  probe: `${HELD_PODS}s_held`,
   ofDrains: true,
-  run({ drained, told }) {
-    const all = heldPods(told);
+  async run({ drained, kube }) {
+    const all = (await guardedPods(kube)).filter(({ status }) => status.disruptionsAllowed === 0);
     const living = groupBy(all, ({ budget }) => budget);
     const held = all.filter(({ node }) => drained.includes(node));
     return [...groupBy(held, ({ budget }) => budget)].map(([budget, pods]) => {
-      const { wanted, healthy, counted: expected } = pods[0]!;
-      // A budget with a number of pods counts those too that have ended. Where all others are healthy, none is to come.
+      const { desiredHealthy: wanted, currentHealthy: healthy, expectedPods: expected } = pods[0]!.status;
+      // A PodDisruptionBudget with an absolute number also counts finished pods. If all the others are healthy, no more are coming.
       const counted = living.get(budget)!.length === healthy ? Math.min(healthy, expected) : expected;
       const stay = `${several(
-        pods.map(({ pod, node }) => `${pod} on ${node}`),
+        pods.map(({ name, node }) => `${name} on ${node}`),
         'pods',
       )} cannot be evicted`;
       return wanted >= counted

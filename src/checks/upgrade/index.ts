@@ -1,4 +1,4 @@
-import { authorities } from './authorities.ts';
+import { authorities } from './ca-expiry.ts';
 import { budgets } from './budgets.ts';
 import { doubleBudgets } from './double-budgets.ts';
 import { localFiles } from './local-files.ts';
@@ -8,11 +8,11 @@ import type { UpgradeCheck } from './rehearsal.ts';
 import { nodes } from './nodes.ts';
 import { pinnedPods } from './pinned-pods.ts';
 import { removedApis } from './removed-apis.ts';
-import { room } from './room.ts';
+import { room } from './disk-space.ts';
 import { storedVersions } from './stored-versions.ts';
 import { webhooks } from './webhooks.ts';
 
-/** What is looked at before an upgrade is proposed to anybody, in the order in which it is told. */
+/** The checks that run before an upgrade is proposed, in the order in which they are reported. */
 export const upgradeChecks: readonly UpgradeCheck[] = [
   members,
   nodes,

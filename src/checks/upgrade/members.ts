@@ -1,7 +1,7 @@
 import { healthyMembers, knownMembers, MEMBER_HEALTH } from '../../view/members.ts';
 import { finding, type UpgradeCheck } from './rehearsal.ts';
 
-/** Each member is away for a moment in its turn: another one that is away already may be one too many. */
+/** Members restart one at a time, so a member that is already down may cost the quorum. */
 export const members: UpgradeCheck = {
   id: 'members',
   title: 'Every etcd member is healthy',

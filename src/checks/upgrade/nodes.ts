@@ -3,7 +3,10 @@ import { registeredNodes } from '../../view/nodes.ts';
 import { versionsRunning } from '../../view/upgrades.ts';
 import { finding, type UpgradeCheck } from './rehearsal.ts';
 
-/** Whoever begins with a node that is away finds out late whether the new version was to blame. An upgrade that was stopped, and a way back, may be the cure. */
+/**
+ * If a node is already down, it is hard to tell later whether the new version is to blame. Resuming or rolling back an upgrade is exempt,
+ * because it may be the fix.
+ */
 export const nodes: UpgradeCheck = {
   id: 'nodes',
   title: 'Every node is Ready before the upgrade',

@@ -1,25 +1,30 @@
 import { groupBy } from '../../base/group.ts';
 import { several } from '../../base/words.ts';
-import { GUARDED_PODS, guardedPods } from '../../view/guarded-pods.ts';
 import { registeredNodes } from '../../view/nodes.ts';
-import { placesFor } from '../../view/placement.ts';
+import { schedulableNodes } from '../../view/placement.ts';
+import { guardedPods, needsAllowance } from '../../view/workloads.ts';
 import { UNLESS_LIFTED } from './budgets.ts';
 import { finding, type UpgradeCheck } from './rehearsal.ts';
 
 /**
- * A budget lets the next pod go when the one in the place of the last is ready, which it never is where no other node may have it: a drain gets as far as the
- * budget allows at once. Between two drains the node takes pods again, so that each begins as the first.
+ * A PodDisruptionBudget allows the next eviction once the last evicted pod's replacement is ready, which never happens if no other node can
+ * run it. A drain then evicts only as many pods as may be unavailable at once. A node is uncordoned before the next drain, so every drain
+ * starts from the same state.
  */
 export const pinnedPods: UpgradeCheck = {
   id: 'pinned-pods',
   title: 'Pods with a PodDisruptionBudget can be rescheduled on another node',
-  probe: GUARDED_PODS,
   ofDrains: true,
-  run({ drained, batches, told, ...observed }) {
+  async run({ drained, batches, kube, ...observed }) {
     const nodes = registeredNodes(observed);
-    const pods = guardedPods(told)
-      .filter(({ node, allowed }) => allowed > 0 && drained.includes(node))
-      .map((pod) => ({ ...pod, places: placesFor(pod.placement, nodes) }));
+    const pods = (await guardedPods(kube))
+      .filter((pod) => needsAllowance(pod) && pod.status.disruptionsAllowed > 0 && drained.includes(pod.node))
+      .map(({ budget, node, status, placement }) => ({
+        budget,
+        node,
+        allowed: status.disruptionsAllowed,
+        places: schedulableNodes(placement, nodes),
+      }));
     return [...groupBy(pods, ({ budget }) => budget)].flatMap(([budget, held]) => {
       const what = `the PodDisruptionBudget ${budget} allows ${held[0]!.allowed} of its pods to be unavailable, and more than that can run only on`;
       const alone = [...new Set(held.map(({ node }) => node))].flatMap((node) => stuckAmong([node], held));
@@ -36,7 +41,10 @@ export const pinnedPods: UpgradeCheck = {
   },
 };
 
-/** Of nodes that are cordoned together. One that gets empty has its turn and takes pods again: they are stuck if the budget can be used up before any is. */
+/**
+ * The nodes that would get stuck in a batch that is cordoned together. A node that empties is upgraded and uncordoned, so they are stuck
+ * only if the PodDisruptionBudget can be used up before any of them is empty.
+ */
 function stuckAmong(batch: readonly string[], pods: readonly { node: string; allowed: number; places: readonly string[] }[]): string[] {
   const pinned = pods.filter(({ node, places }) => batch.includes(node) && places.every((place) => batch.includes(place)));
   const nodes = [...new Set(pinned.map(({ node }) => node))];

@@ -5,8 +5,9 @@ import { KUBECTL, UNITS } from '../../components/topology.ts';
 import { finding, type UpgradeCheck } from './rehearsal.ts';
 
 /**
- * What an API server was asked for since it was started, as its metrics have it; and `client`, API, its last release, user and program of each who asked,
- * separated by tabs, from its audit log. In a line of the log, what the client itself has written comes after all that is looked for.
+ * Prints the deprecated APIs requested since the API server started, from its metrics. Then prints a tab-separated line for each caller in
+ * its audit log: `client`, the API, the release that removes it, the user and the user agent. In a log line, the content that the client
+ * sent comes after all of these fields.
  */
 const PROBE = `${KUBECTL} --request-timeout=10s get --raw /metrics | grep '^apiserver_requested_deprecated_apis{'
 s_log=$(sed -n 's/.*--audit-log-path=\\([^ "]*\\).*/\\1/p' ${UNITS}/kube-apiserver.service)

@@ -4,8 +4,8 @@ import { ETCDCTL } from '../../components/etcd.ts';
 import { finding, type UpgradeCheck } from './rehearsal.ts';
 
 /**
- * Versions of APIs that a minor can read no more, also where they are only stored: of each one the kinds that k8s.io/api has no more. All of these were
- * alpha, and are there where the cluster file has switched them on.
+ * API versions that a minor release can no longer read, even from storage, with the resources that k8s.io/api has dropped. All were alpha,
+ * and exist only if the cluster file enabled them.
  */
 const DROPPED = [
   { release: '1.35.0', api: 'storagemigration.k8s.io/v1alpha1', resources: ['storageversionmigrations'] },
@@ -14,11 +14,11 @@ const DROPPED = [
   { release: '1.37.0', api: 'scheduling.k8s.io/v1alpha2', resources: ['workloads', 'podgroups'] },
 ];
 
-/** An object that no API server can read keeps its namespace from being deleted, and whoever lists its kind from an answer. */
+/** An object that no API server can read blocks the deletion of its namespace, and makes list requests for its kind fail. */
 export const storedVersions: UpgradeCheck = {
   id: 'stored-versions',
   title: 'The new version can read all stored objects',
-  // An object begins with its kind and the version of its API.
+  // A stored object starts with its kind and API version.
   probe: DROPPED.flatMap(({ api, resources }) =>
     resources.map((resource) => {
       const objects = sh`${`/registry/${resource}/`} --print-value-only | grep -qaF ${api} && echo ${`${api} ${resource}`}`;

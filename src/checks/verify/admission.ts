@@ -3,17 +3,11 @@ import { parseJson } from '../../base/json.ts';
 import { sh } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import { isControlPlane, KUBECTL } from '../../components/topology.ts';
+import { webhookConfigurationSchema, type Webhook } from '../../kube/objects.ts';
 import { asked } from './health.ts';
 import { failing, list, notTried, verdict, type VerifyCheck, type VerifyFinding } from './verify.ts';
 
-const webhookSchema = z.object({
-  name: z.string(),
-  failurePolicy: z.string().default('Fail'),
-  rules: z.array(z.object({ resources: z.array(z.string()).default([]) })).default([]),
-});
-const configurationsSchema = z.object({
-  items: z.array(z.object({ kind: z.string(), metadata: z.object({ name: z.string() }), webhooks: z.array(webhookSchema).default([]) })),
-});
+const configurationsSchema = z.object({ items: z.array(webhookConfigurationSchema.extend({ kind: z.string() })) });
 type Configuration = z.infer<typeof configurationsSchema>['items'][number];
 
 /** A write that the API server did not accept, with kubectl's error. */
@@ -22,7 +16,10 @@ interface Refusal {
   error: string;
 }
 
-/** Without lease updates no controller leads, and without status updates no node is Ready. Every other check then fails too, and none of them names the cause. */
+/**
+ * Without lease updates no controller leads, and without status updates no node is Ready. Every other check then fails too, and none of
+ * them names the cause.
+ */
 export const admission: VerifyCheck = {
   id: 'admission',
   title: 'No webhook or admission policy blocks the control plane',
@@ -41,7 +38,7 @@ export const admission: VerifyCheck = {
   },
 };
 
-/** The objects to blame, by what templates/scripts/checks/admission.sh printed. */
+/** The objects that block updates, from the output of templates/scripts/checks/admission.sh. */
 export function blockersIn(output: string): VerifyFinding[] {
   const [, json = ''] = output.split('@configurations\n');
   const configurations = parseJson(json, configurationsSchema)?.items ?? [];
@@ -65,12 +62,12 @@ function policiesOf({ error }: Refusal): string[] {
   return binding === undefined ? [] : [`validatingadmissionpolicybinding/${binding}`];
 }
 
-/** The API server names a webhook that fails or denies. A request that timed out names none, so every mandatory webhook for the resource is a suspect. */
+/** The API server names a webhook that fails or denies. A timeout names none, so every mandatory webhook for the resource is suspect. */
 function webhooksOf({ resource, error }: Refusal, configurations: readonly Configuration[]): string[] {
   const timedOut = /timeout|deadline exceeded/i.test(error) && !error.includes('webhook "');
   const covers = (pattern: string): boolean =>
     [resource, '*/*', resource.includes('/') ? resource.replace(/\/.*/, '/*') : '*'].includes(pattern);
-  const isBlamed = ({ name, failurePolicy, rules }: z.infer<typeof webhookSchema>): boolean =>
+  const isBlamed = ({ name, failurePolicy, rules }: Webhook): boolean =>
     timedOut ? failurePolicy === 'Fail' && rules.some(({ resources }) => resources.some(covers)) : error.includes(`webhook "${name}"`);
   return configurations
     .filter(({ webhooks }) => webhooks.some(isBlamed))

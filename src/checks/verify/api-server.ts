@@ -5,7 +5,7 @@ import { failing, list, notTried, verdict, type VerifyCheck } from './verify.ts'
 
 const hint = 'journalctl -u kube-apiserver on the host shows details; it cannot be ready before etcd is';
 
-/** Each on its own host, so that no load balancer hides one that is broken. */
+/** Queries each API server on its own host, so that no load balancer hides a broken one. */
 export const apiServer: VerifyCheck = {
   id: 'api-server',
   title: 'Every API server is ready',
@@ -19,7 +19,7 @@ printf '%s\\n' "$s_said"`
   run(context) {
     const hosts = controlPlanes(context.cluster).filter((host) => context.seen(host) !== undefined);
     const findings = hosts.flatMap((host) => {
-      // kubectl quotes what a server says that is not ready.
+      // kubectl prints the response of an unready server as a quoted string.
       const said = context.seen(host)!.replaceAll('\\n', '\n');
       if (/^readyz check passed/m.test(said)) return [];
       const failed = [...said.matchAll(/\[-\](\S+) failed/g)].map(([, name]) => name!);

@@ -6,7 +6,7 @@ import { failing, flagOf, notTried, verdict, warning, type VerifyCheck } from '.
 
 const FLAG = { component: 'kube-apiserver', flag: 'audit-log-path' };
 
-/** Asks each API server a question that nobody else asks, and finds it in that server's own audit log. */
+/** Sends each API server a unique request, and searches for it in that server's audit log. */
 export const auditLog: VerifyCheck = {
   id: 'audit-log',
   title: 'Every API server writes its audit log',
@@ -27,7 +27,7 @@ else echo silent; fi`;
     // A server that does not answer has a check of its own.
     const hosts = asked(context).filter((host) => !/silent$/m.test(context.seen(host)!));
     if (hosts.length === 0) return notTried('no API server answers');
-    // It may well leave out who only reads.
+    // A custom audit policy may omit read requests.
     const ownPolicy = context.cluster.components[FLAG.component]?.args['audit-policy-file'] !== undefined;
     const findings = hosts.flatMap((host) => {
       const said = context.seen(host)!;

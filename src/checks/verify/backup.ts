@@ -5,13 +5,13 @@ import type { Cluster } from '../../config/cluster.ts';
 import { LOCAL_BACKUPS } from '../../config/schema.ts';
 import { placeOf, scheduledBackups, STATE_BEHIND, writesOnEveryMember, type ScheduledBackups } from '../../view/backups.ts';
 import { knownMembers } from '../../view/members.ts';
-import { cannotRun, failingOnlyWhenAsked, timerProbe, type Scheduled } from './timers.ts';
+import { cannotRun, warnOnlyAfterRun, timerProbe, type Scheduled } from './timers.ts';
 import { failing, list, verdict, warning, type CheckResult, type VerifyCheck, type VerifyFinding } from './verify.ts';
 
 const SCHEDULED: Scheduled = { component, timer: BACKUP_TIMER, makes: 'scheduled backups' };
 const MAKE_ONE = `on the host, journalctl -u ${BACKUP_SERVICE} shows earlier runs, and systemctl start ${BACKUP_SERVICE} makes a backup now`;
 
-/** The states of a directory that can take no backup, as the probe prints them. */
+/** The states in which a directory cannot store a backup, as the probe prints them. */
 const UNUSABLE = new Map([
   ['absent', 'does not exist'],
   ['read-only', 'is read-only'],
@@ -38,14 +38,14 @@ export const backup: VerifyCheck = {
       return lines === undefined ? [] : [{ host: host.name, lines }];
     });
     const ofSetup = seen.flatMap(({ host, lines }) => setupFindings(host, lines));
-    // Where one member writes for all, one that was skipped may have made the last backup, also after another has failed.
+    // If one member writes for all, a skipped member may have made the last backup, even after another one failed.
     const unasked = (knownMembers(context)?.members ?? []).flatMap(({ name }) => (context.leftOut.includes(name) ? [name] : []));
     if (unasked.length > 0 && !writesOnEveryMember(cluster))
-      return verdict(failingOnlyWhenAsked(context, ofSetup), {
+      return verdict(warnOnlyAfterRun(context, ofSetup), {
         message: `not known without ${list(unasked)}: slipway verify checks all etcd members`,
       });
     const { last } = backups;
-    return verdict(failingOnlyWhenAsked(context, [...runFindings(backups, now), ...ofSetup]), {
+    return verdict(warnOnlyAfterRun(context, [...runFindings(backups, now), ...ofSetup]), {
       message: last === undefined ? 'none was due yet' : `${age(now - last.time)} ago, ${size(last.bytes)}: ${placeOf(last)}`,
       data: { last, remoteDirectory: seen.some(({ lines }) => directoriesIn(lines).some(({ state }) => REMOTE.test(state))) },
     });

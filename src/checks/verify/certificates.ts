@@ -5,7 +5,7 @@ import { KUBELET_IDENTITY } from '../../components/kubelet.ts';
 import type { Host } from '../../config/cluster.ts';
 import { signsElsewhere } from '../../pki/rotation.ts';
 import type { CertificateSpec } from '../../pki/types.ts';
-import { certificatesProbe, heldIn } from '../../view/certificates.ts';
+import { certificatesProbe, parseHostCertificates } from '../../view/certificates.ts';
 import { asked } from './health.ts';
 import {
   declared,
@@ -19,7 +19,7 @@ import {
   type VerifyContext,
 } from './verify.ts';
 
-/** Days left under which somebody should know. */
+/** Warn when fewer days than this are left. */
 export const SOON = 30;
 
 interface Ending {
@@ -30,11 +30,11 @@ interface Ending {
   notAfter: number;
   /** See Held. */
   renewedBy?: number | undefined;
-  /** The way to another one. */
+  /** How to renew it. */
   hint: string;
 }
 
-/** Of hosts it is their files that count: a renewal that was interrupted looks done in the state directory. */
+/** Checks the files on the hosts, because an interrupted renewal looks complete in the state directory. */
 export const certificates: VerifyCheck = {
   id: 'certificates',
   title: `No certificate expires within ${SOON} days`,
@@ -71,8 +71,8 @@ export const certificates: VerifyCheck = {
   },
 };
 
-/** When the first certificate ends on each host on which one was seen, by the answer of this check. */
-export function firstEnds({ data }: CheckResult): Map<string | undefined, number> {
+/** The earliest certificate expiry on each host that has one, from this check's result. */
+export function earliestExpiries({ data }: CheckResult): Map<string | undefined, number> {
   const { certificates: all = [] } = (data ?? {}) as { certificates?: readonly { host: string | undefined; ends: string }[] };
   return new Map([...groupBy(all, ({ host }) => host)].map(([host, own]) => [host, Math.min(...own.map(({ ends }) => Date.parse(ends)))]));
 }
@@ -90,7 +90,7 @@ function endings(context: CheckContext): Ending[] {
     hint: `slipway certs rotate-ca ${name}`,
   }));
   const leaves = asked(context).flatMap((host) => {
-    const held = heldIn(context.seen(host)!);
+    const held = parseHostCertificates(context.seen(host)!);
     return wantedOn(context, host).flatMap((certificate) => {
       const { path, notAfter, renewedBy } = held(certificate);
       if (notAfter === undefined) return [];
@@ -108,7 +108,7 @@ function wayToRenew(
   held: { path: string; notAfter: number },
 ): string {
   const authority = inventory.authorities[name];
-  // Another one would end at the same moment.
+  // A renewed certificate would expire at the same time, with its CA.
   if (authority !== undefined && held.notAfter >= authority.notAfter) return `slipway certs rotate-ca ${name}`;
   if (signsElsewhere(authority)) return 'slipway certs requests writes its certificate signing request';
   if (held.path === KUBELET_IDENTITY && held.notAfter > now)

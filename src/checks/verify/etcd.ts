@@ -4,15 +4,15 @@ import { ETCDCTL } from '../../components/etcd.ts';
 import { etcdMembers, isControlPlane, isEtcdMember } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { readAnswer } from '../../kube/answer.ts';
-import { lossesOf } from '../../view/etcd-losses.ts';
-import { peerUrl, splitOf } from '../../view/members.ts';
+import { etcdFileLosses } from '../../view/etcd-losses.ts';
+import { peerUrl, detectEtcdSplit } from '../../view/members.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
 import { failing, list, verdict, warning, type CheckContext, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
-/** Of the quota; when it is used up etcd takes no more writes. */
+/** The share of the quota that triggers a warning. etcd rejects writes once the quota is used up. */
 const FULL = 0.8;
 
-/** The cause of much else. */
+/** The root cause of many other failures. */
 export const NO_QUORUM = 'etcd has no quorum';
 
 const membersSchema = z.object({
@@ -59,10 +59,10 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
         },
       ];
     });
-    // What either says of its members and its leader would send the operator to mend the other.
-    const split = splitOf(views.map(({ host, members }) => ({ by: host, peerUrls: members.flatMap(({ peerURLs }) => peerURLs) })));
-    // On the hosts that it was for, a run has refused or replaced what was damaged.
-    const losses = lossesOf(context, [...hosts, ...unreadMembers(context)]).filter(
+    // If etcd has split, each side's member and leader findings would tell the operator to fix the other side.
+    const split = detectEtcdSplit(views.map(({ host, members }) => ({ by: host, peerUrls: members.flatMap(({ peerURLs }) => peerURLs) })));
+    // On the hosts that it covered, a run has already refused or replaced damaged data.
+    const losses = etcdFileLosses(context, [...hosts, ...unreadMembers(context)]).filter(
       ({ host }) => context.statesAreCurrent || context.limit?.includes(host.name) === false,
     );
     const findings = [
@@ -85,10 +85,12 @@ echo '@status'; ${ETCDCTL} --command-timeout=5s endpoint status --cluster -w jso
 
 const unreadMembers = ({ unread }: CheckContext): Host[] => unread.map(({ host }) => host).filter(isEtcdMember);
 
-/** Identifiers have 64 bits, more than a number of JavaScript can hold. */
+/** Quotes the 64-bit ids, which do not fit in a JavaScript number. */
 const withWholeIds = (json: string): string => json.replace(/":(\d{15,})/g, '":"$1"');
 
-/** Without a quorum etcd lists no members; those that run say why they are not well (etcd, server/etcdserver/api/etcdhttp/health.go). */
+/**
+ * Without quorum etcd lists no members, but running ones report why they are unhealthy (etcd, server/etcdserver/api/etcdhttp/health.go).
+ */
 function quorumFindings(context: CheckContext): VerifyFinding[] {
   const saying = (words: RegExp): Host | undefined => etcdMembers(context.cluster).find((host) => words.test(context.seen(host) ?? ''));
   const left = saying(/RAFT NO LEADER/);
@@ -117,7 +119,7 @@ function memberFindings(context: CheckContext, views: readonly { host: Host; mem
               }),
             ]
           : []),
-        // As many of them may be on hosts whose names are not known.
+        // Each unread host without a known name may account for one unknown member.
         ...(strange.length > nameless.length
           ? [
               failing([], `etcd has the member ${list(strange)}, which is not an etcd host in the cluster file`, {
@@ -137,7 +139,7 @@ function memberFindings(context: CheckContext, views: readonly { host: Host; mem
     .filter(({ what }, i, all) => all.findIndex((other) => other.what === what) === i);
 }
 
-/** etcd has no name for a member until that has started: a learner is known by its address meanwhile. */
+/** A member has no name in etcd until it has started. Until then a learner is identified by its address. */
 function nameOf({ name, peerURLs, isLearner }: Members[number], hosts: readonly Host[]): string {
   if (name) return name;
   const joining = hosts.find((host) => isLearner && host.privateAddress !== undefined && peerURLs.includes(peerUrl(host)));

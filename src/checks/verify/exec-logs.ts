@@ -1,32 +1,31 @@
 import { scriptOf } from '../../base/scripts.ts';
 import { count } from '../../base/words.ts';
+import { TEST_SERVER } from '../../components/test-server.ts';
 import { isNode, KUBECTL, KUBECTL_BURST } from '../../components/topology.ts';
-import { graceOf } from './trial.ts';
-import { failing, notTried, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
+import { graceOf } from './smoke-test.ts';
+import { failing, notTried, verdict, type VerifyFinding, type WorkloadCheck } from './verify.ts';
 
-/** Seconds, unless the verification has more. */
+/** The timeout in seconds, unless the verification's is longer. */
 const PATIENCE = 35;
 /** The same for one command in a pod. */
 const COMMAND = 30;
-/** Calls of kubectl. Where no kubelet of a thousand answers, all have ended before the trial is given up. */
+/** Concurrent kubectl calls. Even if none of a thousand kubelets responds, all calls finish before the smoke test times out. */
 const AT_ONCE = 16;
 
-/** The way from the API server to every kubelet, which nothing else uses. */
-export const execLogs: VerifyCheck = {
+/** Tests the connection from the API server to every kubelet, which no other check uses. */
+export const execLogs: WorkloadCheck = {
   id: 'exec-logs',
   title: 'kubectl logs and kubectl exec work',
   covers: isNode,
-  trial: true,
-  work: ({ namespace }, context) =>
-    scriptOf('checks/exec-logs', {
-      ...{ KUBECTL, NAMESPACE: namespace, BURST: KUBECTL_BURST, AT_ONCE },
+  smokeTest: true,
+  async work({ namespace, pods, shell }, context) {
+    if (pods.length === 0) return notTried('no pod runs');
+    const script = scriptOf('checks/exec-logs', {
+      ...{ KUBECTL, NAMESPACE: namespace, PODS: pods.map(({ name }) => name).join('\n'), BURST: KUBECTL_BURST, AT_ONCE },
       PATIENCE: Math.max(PATIENCE, context.patience),
       COMMAND: Math.max(COMMAND, context.patience, graceOf(context)),
-    }),
-  run({ trial }) {
-    const running = Object.entries(trial.pods).filter(([, { address }]) => address !== undefined);
-    if (running.length === 0) return notTried('no pod runs');
-    const lines = (trial.work['exec-logs'] ?? '').split('\n');
+    });
+    const lines = (await shell(script)).split('\n');
     const said = (kind: string): string[] => lines.filter((line) => line.startsWith(`${kind} `)).map((line) => line.slice(5));
     const hint =
       'the API server must reach port 10250 of the node, and the kubelet must accept its certificate (ClusterRoleBinding slipway:kubelet-api)';
@@ -34,9 +33,9 @@ export const execLogs: VerifyCheck = {
     const errors = said('logs')
       .filter((line) => !line.startsWith('[pod/'))
       .map((line) => ({ line, words: new Set(line.split(/[^\w.-]+/)) }));
-    const findings: VerifyFinding[] = running
-      .filter(([, { name }]) => !logs.has(`[pod/${name}`))
-      .map(([node, { name }]) =>
+    const findings: VerifyFinding[] = pods
+      .filter(({ name }) => !logs.has(`[pod/${name}`))
+      .map(({ name, node }) =>
         failing(node, 'kubectl logs does not work', {
           hint,
           evidence: errors
@@ -47,9 +46,9 @@ export const execLogs: VerifyCheck = {
         }),
       );
     const [tried, answer = ''] = said('exec').map((line) => /^(\S+) (.*)$/.exec(line)?.slice(1) ?? [])[0] ?? [];
-    const on = running.find(([, { name }]) => name === tried)?.[0];
-    if (!/CoreDNS-/.test(answer))
+    const on = pods.find(({ name }) => name === tried)?.node;
+    if (!TEST_SERVER.version.test(answer))
       findings.push(failing(on ?? [], 'kubectl exec does not work', { hint, evidence: said('exec').slice(-2).join('\n') }));
-    return verdict(findings, { message: `logs from ${count(running.length, 'node')}, exec on ${on ?? 'none'}` });
+    return verdict(findings, { message: `logs from ${count(pods.length, 'node')}, exec on ${on ?? 'none'}` });
   },
 };

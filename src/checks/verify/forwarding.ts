@@ -6,10 +6,10 @@ import { asked } from './health.ts';
 import { failing, list, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
 const CHAIN = 'SLIPWAY-FORWARD';
-/** Seconds: a firewall flushes the rules of others when it reloads, and the script that puts ours back looks every ten. */
-const PUT_BACK = 12;
+/** Seconds to wait: a firewall reload flushes other programs' rules, and the script that restores Slipway's runs every ten seconds. */
+const RESTORE_SECONDS = 12;
 
-/** Kernel parameters that pod traffic needs to be 1, and what is lost without each. Hardening guides, and libvirt, have them at 0. */
+/** Kernel parameters that must be 1 for pod traffic, and what breaks without each. Hardening guides and libvirt set them to 0. */
 const NEEDED = {
   'net.ipv4.ip_forward': 'its pods reach nothing beyond the node',
   'net.bridge.bridge-nf-call-iptables': 'its pods do not reach each other through Services',
@@ -21,8 +21,8 @@ const SYSCTLS: Shell = Object.keys(NEEDED)
   .join('\n');
 const SYSCTL_LINE = /^(net\.[\w.-]+)=(\d*)$/gm;
 
-/** `sysctls`: what the kernel of a node has; of one that it lacks nothing is said. */
-export const judgeSysctls = (host: string, sysctls: Readonly<Record<string, string | undefined>>): VerifyFinding[] =>
+/** `sysctls` holds the node's current values. Parameters that its kernel lacks are not reported. */
+export const sysctlFindings = (host: string, sysctls: Readonly<Record<string, string | undefined>>): VerifyFinding[] =>
   Object.entries(NEEDED)
     .filter(([key]) => sysctls[key] === '0')
     .map(([key, loss]) => failing(host, `${key} is 0, so ${loss}`, { hint: 'slipway repair sets it again; find out who changed it' }));
@@ -34,7 +34,7 @@ export const forwarding: VerifyCheck = {
   probe(host, { cluster, patience }) {
     if (!isNode(host)) return undefined;
     const there = cluster.network.forwarding === 'scoped' ? `-j ${CHAIN}` : '-P FORWARD ACCEPT';
-    return `s_end=$(($(date +%s) + ${Math.max(patience, PUT_BACK)}))
+    return `s_end=$(($(date +%s) + ${Math.max(patience, RESTORE_SECONDS)}))
 until s_rules=$(iptables -w -S FORWARD 2>&1); printf '%s\\n' "$s_rules" | grep -qF -e '${there}' || [ "$(date +%s)" -ge "$s_end" ]; do sleep 0.5; done
 printf '%s\\n' "$s_rules"; iptables -w -S ${CHAIN}
 ${SYSCTLS}`;
@@ -45,13 +45,13 @@ ${SYSCTLS}`;
     const findings = hosts.flatMap((host) => {
       const said = context.seen(host)!;
       const sysctls = Object.fromEntries([...said.matchAll(SYSCTL_LINE)].map(([, key, value]) => [key!, value]));
-      return [...judgeSysctls(host.name, sysctls), ...judgeForwarding(host.name, said.replaceAll(SYSCTL_LINE, ''), { podCidr, mode })];
+      return [...sysctlFindings(host.name, sysctls), ...judgeForwarding(host.name, said.replaceAll(SYSCTL_LINE, ''), { podCidr, mode })];
     });
     return verdict(findings, { message: `${mode === 'scoped' ? `chain ${CHAIN}` : 'policy ACCEPT'} on ${count(hosts.length, 'node')}` });
   },
 };
 
-/** Takes what `iptables -S` prints of FORWARD and of our own chain. */
+/** `rules` is the output of `iptables -S` for FORWARD and for Slipway's chain. */
 function judgeForwarding(host: string, rules: string, { podCidr, mode }: { podCidr: string; mode: 'scoped' | 'accept' }): VerifyFinding[] {
   const lines = rules.split('\n');
   const policy = /^-P FORWARD (\w+)$/m.exec(rules)?.[1];

@@ -3,12 +3,12 @@ import type { Host } from '../../config/cluster.ts';
 import { KUBECTL } from '../../components/topology.ts';
 import { declared, failing, type CheckContext, type VerifyFinding, type VerifyContext } from './verify.ts';
 
-/** Shell text that asks a component on its own host whether it is well, and once more while it may still be coming up. */
+/** A script that queries a component's health endpoint on its own host, and retries while it may still be starting. */
 export function healthProbe(context: VerifyContext, { host, component }: { host: Host; component: string }): string | undefined {
   const health = declared(context, host).find((entry) => entry.component.name === component)?.declaration.health;
   if (!health) return undefined;
   const { scheme, port, path } = health;
-  // kubectl speaks TLS where nothing else does; a component may have been given a certificate from elsewhere by its flags.
+  // kubectl is the only TLS client available. Verification is skipped because flags may give a component a custom certificate.
   const ask =
     scheme === 'http'
       ? sh`s_get 127.0.0.1 ${port} ${path}`
@@ -18,7 +18,7 @@ until s_said=$(${ask}); case $s_said in 'HTTP 200'*) true ;; *) [ "$(date +%s)" 
 printf '%s\\n' "$s_said"`;
 }
 
-/** The hosts on which the component is not well, by what its probe printed first. */
+/** The findings for hosts on which the component is unhealthy, from the first section of the probe's output. */
 export function healthFindings(context: CheckContext, component: string, hosts = context.cluster.hosts): VerifyFinding[] {
   return hosts.flatMap((host) => {
     const said = context.seen(host);
@@ -36,7 +36,7 @@ export function healthFindings(context: CheckContext, component: string, hosts =
   });
 }
 
-/** How many hosts were asked. */
+/** The hosts that returned output for this check's probe. */
 export function asked(context: CheckContext): Host[] {
   return context.cluster.hosts.filter((host) => context.seen(host) !== undefined);
 }

@@ -2,7 +2,7 @@ import { count } from '../../base/words.ts';
 import { isNode } from '../../components/topology.ts';
 import { failing, notTried, verdict, type VerifyCheck, type VerifyContext } from './verify.ts';
 
-/** Below the ports that clients and NodePort Services get. */
+/** Below the ephemeral and NodePort ranges. */
 const FIRST = 20_000;
 
 /** A port on which no node listens. */
@@ -18,13 +18,13 @@ export const hostPort: VerifyCheck = {
   title: 'A hostPort forwards traffic to its pod',
   covers: isNode,
   deep: true,
-  trial: true,
-  run({ trial }) {
-    const calls = Object.entries(trial.calls).flatMap(([from, own]) =>
+  smokeTest: true,
+  run({ smokeTest }) {
+    const calls = Object.entries(smokeTest.calls).flatMap(([from, own]) =>
       own.filter(({ kind }) => kind === 'host-port').map((call) => ({ from, ...call })),
     );
     if (calls.length === 0) return notTried('no pod runs');
-    const nodeOf = new Map(Object.entries(trial.pods).map(([node, { name }]) => [name, node]));
+    const nodeOf = new Map(Object.entries(smokeTest.pods).map(([node, { name }]) => [name, node]));
     const findings = calls
       .filter(({ ok, answer, to }) => !ok || answer !== to)
       .map(({ from, to, answer }) =>

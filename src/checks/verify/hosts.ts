@@ -13,7 +13,7 @@ export const hosts: VerifyCheck = {
     const findings = silent.map(({ name, why, hint = 'check that it is up and reachable' }: Silent) =>
       failing(name, withoutName(why, name), { hint }),
     );
-    // To such a host certificates are not valid yet, or no more, and nothing else says why. A run has looked before it began.
+    // Such a host sees certificates as not yet valid or expired, and no other check says why. A run has checked clocks in preflight.
     const clocks = (statesAreCurrent ? wrongClocks({ cluster, hosts: facts }) : [])
       .filter(({ severity }) => severity === 'error')
       .map(({ hosts: where, what, hint }) => warning(where, what, { hint }));
@@ -27,7 +27,7 @@ interface Silent {
   hint?: string | undefined;
 }
 
-/** The host is named in front, and what is the same of several is said once. A name may be part of another word. */
+/** Removes the host's name, which is shown as a prefix, so that equal messages can be merged. Only whole words are replaced. */
 function withoutName(why: string, name: string): string {
   const rest = why.startsWith(`${name}: `) ? why.slice(name.length + 2) : why;
   return rest.replace(/[\w.@-]+/g, (word) => (word === name ? 'it' : word));

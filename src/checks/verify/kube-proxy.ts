@@ -5,7 +5,7 @@ import { PROXY_MODES } from '../../config/cluster.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
 import { verdict, type CheckContext, type VerifyCheck } from './verify.ts';
 
-/** The mode that runs, which need not be that of the cluster file yet (kubernetes, serveMetrics in cmd/kube-proxy/app/server.go). */
+/** The running mode, which may not match the cluster file yet (kubernetes, serveMetrics in cmd/kube-proxy/app/server.go). */
 const MODE = `echo @mode; s_get 127.0.0.1 ${PROXY_METRICS_PORT} /proxyMode || :`;
 
 export const kubeProxy: VerifyCheck = {
@@ -19,13 +19,13 @@ export const kubeProxy: VerifyCheck = {
   run: (context) => verdict(healthFindings(context, 'kube-proxy'), { message: summary(context) }),
 };
 
-/** `on 3 nodes, iptables`; `on 3 nodes, 2 with iptables and 1 with ipvs`. One whose metrics were moved by a flag tells no mode. */
+/** `on 3 nodes, iptables`; `on 3 nodes, 2 with iptables and 1 with ipvs`. A kube-proxy with a custom metrics address reports no mode. */
 function summary(context: CheckContext): string {
-  const told = asked(context).map((host) => /^@mode\nHTTP 200.*\n(\w+)$/m.exec(context.seen(host)!)?.[1]);
+  const reported = asked(context).map((host) => /^@mode\nHTTP 200.*\n(\w+)$/m.exec(context.seen(host)!)?.[1]);
   const modes = PROXY_MODES.flatMap((mode) => {
-    const nodes = told.filter((own) => own === mode).length;
+    const nodes = reported.filter((own) => own === mode).length;
     if (nodes === 0) return [];
-    return nodes === told.length ? mode : `${nodes} with ${mode}`;
+    return nodes === reported.length ? mode : `${nodes} with ${mode}`;
   });
-  return `on ${count(told.length, 'node')}${modes.length > 0 ? `, ${list(modes)}` : ''}`;
+  return `on ${count(reported.length, 'node')}${modes.length > 0 ? `, ${list(modes)}` : ''}`;
 }

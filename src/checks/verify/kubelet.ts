@@ -1,25 +1,25 @@
-import { quote } from '../../base/quote.ts';
-import { scriptOf } from '../../base/scripts.ts';
-import { count, several } from '../../base/words.ts';
-import { ALL_TASKS, containerdPlace } from '../../components/containerd.ts';
+import { count } from '../../base/words.ts';
+import { crictlAt } from '../../components/crictl.ts';
 import { LOG_LINKS } from '../../components/kubelet.ts';
-import { BIN, isNode } from '../../components/topology.ts';
-import { isPodName } from '../../view/pod-names.ts';
+import { runtimeOf } from '../../components/provider.ts';
+import { isNode } from '../../components/topology.ts';
 import { asked, healthFindings, healthProbe } from './health.ts';
 import { failing, verdict, warning, type CheckContext, type VerifyCheck, type VerifyFinding } from './verify.ts';
 
-const SILENT = '@containerd is silent';
+const SILENT = '@runtime is silent';
 const UNLINKED = '@logs have no links';
 
-/** Behind the health probe, with what is left of its patience. A kubelet says that it is well while its runtime hangs, and its node is Ready for a while. */
-const runtimeProbe = (socket: string): string => `until timeout -s KILL 4 ${BIN}/ctr --address=${quote(socket)} version >/dev/null 2>&1; do
+/**
+ * Runs after the health probe, within the same deadline. While its runtime hangs, a kubelet still reports healthy and its node stays Ready
+ * for a while.
+ */
+const runtimeProbe = (socket: string): string => `until timeout -s KILL 4 ${crictlAt(socket)} --timeout=4s version >/dev/null 2>&1; do
   [ "$(date +%s)" -lt "$s_end" ] || { echo '${SILENT}'; break; }
   sleep 0.3
 done`;
 
-/** What is left where somebody has made room on the disk. */
-const LEFTOVERS = `[ -d ${LOG_LINKS} ] || echo '${UNLINKED}'
-${scriptOf('checks/forgotten-pods', { TASKS: ALL_TASKS })}`;
+/** Detects a missing directory of log links, typically deleted to free disk space. */
+const LEFTOVERS = `[ -d ${LOG_LINKS} ] || echo '${UNLINKED}'`;
 
 export const kubelet: VerifyCheck = {
   id: 'kubelet',
@@ -27,10 +27,14 @@ export const kubelet: VerifyCheck = {
   covers: isNode,
   probe(host, context) {
     const health = healthProbe(context, { host, component: 'kubelet' });
-    return health && `${health}\n${runtimeProbe(containerdPlace(context.facts[host.name]!).socket)}\n${LEFTOVERS}`;
+    const { on, runtimeCheck } = runtimeOf(context);
+    return (
+      health &&
+      [health, runtimeProbe(on(context.cluster, context.facts[host.name]!).socket), LEFTOVERS, runtimeCheck?.probe ?? ''].join('\n')
+    );
   },
   run: (context) =>
-    verdict([...runtimeFindings(context), ...healthFindings(context, 'kubelet'), ...forgottenFindings(context), ...logFindings(context)], {
+    verdict([...runtimeFindings(context), ...healthFindings(context, 'kubelet'), ...providerFindings(context), ...logFindings(context)], {
       message: count(asked(context).length, 'kubelet'),
     }),
 };
@@ -39,24 +43,17 @@ const runtimeFindings = (context: CheckContext): VerifyFinding[] =>
   asked(context)
     .filter((host) => context.seen(host)!.includes(SILENT))
     .map(({ name }) => {
-      const { unit } = containerdPlace(context.facts[name]!);
-      return failing(name, 'containerd does not answer', {
-        hint: `journalctl -u ${unit} on the host shows details; pods keep running during systemctl restart ${unit}`,
+      const { program, on } = runtimeOf(context);
+      const { unit, socket } = on(context.cluster, context.facts[name]!);
+      return failing(name, `${program} does not answer`, {
+        hint: unit
+          ? `journalctl -u ${unit} on the host shows details; pods keep running during systemctl restart ${unit}`
+          : `check the service that listens on ${socket}: Slipway does not manage it`,
       });
     });
 
-const forgottenFindings = (context: CheckContext): VerifyFinding[] =>
-  asked(context).flatMap((host) => {
-    // A pod whose logs are gone too is known by its uid.
-    const pods = [...context.seen(host)!.matchAll(/^@forgotten (\S+)_([\da-f-]{32,36})$/gm)].map(([, directory, uid]) => {
-      const pod = directory!.replace('_', '/');
-      return isPodName(pod) ? pod : uid!;
-    });
-    if (pods.length === 0) return [];
-    return warning(host.name, `containerd has lost track of running containers, which may now be duplicated: ${several(pods, 'pods')}`, {
-      hint: 'kubectl delete pod stops both the old and the new containers',
-    });
-  });
+const providerFindings = (context: CheckContext): VerifyFinding[] =>
+  asked(context).flatMap((host) => runtimeOf(context).runtimeCheck?.findings(host, context.seen(host)!) ?? []);
 
 /** The kubelet makes the directory when it starts. */
 const logFindings = (context: CheckContext): VerifyFinding[] =>

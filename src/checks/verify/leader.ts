@@ -14,10 +14,10 @@ type Leading = (typeof LEADING)[number];
 /** Seconds: a leader renews its lease every 2 s and loses it after 15 s (client-go's leader election as both components use it). */
 const USUAL = { 'leader-elect-lease-duration': 15, 'leader-elect-retry-period': 2 };
 
-/** Of Go's durations, those that count here. */
+/** The relevant units of Go durations, in seconds. */
 const UNITS: Readonly<Record<string, number>> = { h: 3600, m: 60, s: 1, ms: 0.001 };
 
-/** The usual seconds, or the user's where these are more. */
+/** The default in seconds, or the user's value if that is longer. */
 function timing({ components }: Cluster, component: Leading, flag: keyof typeof USUAL): number {
   const parts = [...(components[component]?.args[flag] ?? '').matchAll(/([\d.]{1,20})(ms|[hms])/g)];
   return Math.max(USUAL[flag], Math.ceil(parts.reduce((sum, [, amount, unit]) => sum + Number(amount) * UNITS[unit!]!, 0)));
@@ -25,13 +25,13 @@ function timing({ components }: Cluster, component: Leading, flag: keyof typeof 
 
 const leaseSeconds = (cluster: Cluster, component: Leading): number => timing(cluster, component, 'leader-elect-lease-duration');
 
-/** A new leader watches the lease of a lost one for its whole length before it takes it, and looks up to 2.2 periods late, before and after. */
+/** A new leader waits out the lost leader's whole lease, and may poll up to 2.2 retry periods late both before and after. */
 export const takeoverSeconds = (cluster: Cluster, component: Leading): number =>
   leaseSeconds(cluster, component) + 5 * timing(cluster, component, 'leader-elect-retry-period');
 
 export const longestTakeover = (cluster: Cluster): number => Math.max(...LEADING.map((component) => takeoverSeconds(cluster, component)));
 
-/** One process of several leads, and says so in a lease; the others wait. */
+/** The check for a component with leader election: one process holds the lease and the others wait. */
 export function leadingCheck(component: Leading, title: string): VerifyCheck {
   return {
     id: component.replace('kube-', ''),
@@ -59,7 +59,7 @@ export function leadingCheck(component: Leading, title: string): VerifyCheck {
   };
 }
 
-/** The one that bears its name. */
+/** Whether the component uses leader election with its default lease, which is named after it. */
 function takesLease(args: Readonly<Record<string, string>> = {}): boolean {
   const isMoved = 'leader-elect-resource-name' in args || 'leader-elect-resource-namespace' in args;
   return !isMoved && !isOff(args['leader-elect']);
@@ -71,7 +71,7 @@ interface Lease {
   holder: string;
   /** Seconds since it was renewed. */
   age: number;
-  /** By a process that has ended. */
+  /** The process that holds it has exited. */
   lost: boolean;
 }
 
@@ -82,7 +82,7 @@ function leaseOf(context: CheckContext): Lease | undefined {
     const { spec } = readAnswer(host.name, text, leaseSchema);
     return [{ holder: spec?.holderIdentity ?? '', age: Number(age), lost: lost !== undefined }];
   });
-  // Only the holder's own host can tell that it is lost. To one whose clock is ahead, a lease is older than it is.
+  // Only the holder's own host can see that it has exited. A host whose clock is ahead overestimates a lease's age.
   return found.find(({ lost }) => lost) ?? found.toSorted((a, b) => a.age - b.age)[0];
 }
 
@@ -92,7 +92,7 @@ function holderOf(context: CheckContext): string | undefined {
 }
 
 function leaseFindings(context: CheckContext, component: Leading): VerifyFinding[] {
-  // Without an answer the API server is to blame, which has a check of its own.
+  // If there is no response, the API server is at fault, and it has its own check.
   if (!asked(context).some((host) => /@lease .*(?:\{|NotFound)/.test(context.seen(host)!))) return [];
   const lease = leaseOf(context);
   const hint = `journalctl -u ${component} on the host shows details`;

@@ -1,51 +1,38 @@
-import { sh, type Shell } from '../../base/quote.ts';
 import { count } from '../../base/words.ts';
 import { versionsOn } from '../../components/declare.ts';
-import { controlPlanes, isControlPlane, isNode, KUBECTL, KUBECTL_BURST } from '../../components/topology.ts';
+import { isNode } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
-import { parseNodes, PRINT_NODES, registeredNodes, strayHint, type Nodes } from '../../view/nodes.ts';
-import { settled } from './settled.ts';
-import {
-  failing,
-  notTried,
-  verdict,
-  warning,
-  type CheckResult,
-  type VerifyFinding,
-  type VerifyCheck,
-  type VerifyContext,
-} from './verify.ts';
+import type { Kube } from '../../kube/client.ts';
+import { resources } from '../../kube/resources.ts';
+import { isReady, nodeSchema, type NodeObject } from '../../kube/objects.ts';
+import { registeredNodes, unmanagedHint, toNodes, type Nodes } from '../../view/nodes.ts';
+import { failing, notTried, verdict, warning, type ApiCheck, type CheckResult, type VerifyFinding, type VerifyContext } from './verify.ts';
 
-export const nodes: VerifyCheck = {
+export const nodes: ApiCheck = {
   id: 'nodes',
   title: 'Every node is registered and Ready, with the right version',
-  probe(host, { cluster, patience }) {
-    if (!isControlPlane(host)) return undefined;
-    const names = cluster.hosts.filter(isNode).map(({ name }) => name);
-    // kubectl waits for one after the other: for a few of those that were last seen not to be ready, and before any were seen, for the first few.
-    const wait: Shell = KUBECTL + sh` wait --for=condition=Ready nodes $({ s_unready || s_ours; } | head -n ${KUBECTL_BURST})`;
-    return unreadyOf(names) + settled({ wait, look: PRINT_NODES, differs: 's_unready >/dev/null' }, patience);
-  },
-  run(context) {
-    const told = controlPlanes(context.cluster).map((host) => parseNodes(context.seen(host) ?? ''));
-    return judge(
-      context,
-      told.find((nodes) => nodes !== undefined),
-    );
-  },
+  query: async (kube, context) => judge(context, toNodes(await waitForNodes(kube, context))),
   quick: (context) => judge(context, registeredNodes(context)),
 };
 
-/** Two functions: `s_ours` prints these names, and `s_unready` those of them that are not ready by `s_seen`, or fails. */
-const unreadyOf = (names: readonly string[]): Shell => sh`s_ours() { printf '%s\\n' ${names}; }
-s_unready() { { s_ours; echo "$s_seen"; } | awk 'NF == 1 { ours[$1] } $1 == "ready" && $3 != "True" && $2 in ours { print $2 }' | grep .; }
-`;
+/** All nodes, as soon as those of the cluster's hosts are Ready or the wait times out. */
+async function waitForNodes(kube: Kube, { cluster, patience, podNetworkMissing }: VerifyContext): Promise<NodeObject[]> {
+  const names = cluster.hosts.filter(isNode).map(({ name }) => name);
+  const until = (found: ReadonlyMap<string, NodeObject>): boolean => names.every((name) => isReady(found.get(name)));
+  const listed = await kube.list(resources.nodes, nodeSchema);
+  if (patience === 0 || podNetworkMissing || until(byName(listed))) return listed;
+  const watched = await kube.watch(resources.nodes, nodeSchema, { seconds: patience, until });
+  // The watch may end before it has reported the nodes that are not waited for.
+  return [...byName([...listed, ...watched]).values()];
+}
+
+const byName = (objects: readonly NodeObject[]): Map<string, NodeObject> => new Map(objects.map((node) => [node.metadata.name, node]));
 
 function judge(context: VerifyContext, registered: Nodes | undefined): CheckResult {
   const { cluster, leftOut, unread } = context;
   if (registered === undefined) return notTried('no API server lists the nodes');
   const found = [...registered.values()];
-  // A host that does not answer has a node all the same, which is found by its name unless only the host could tell that.
+  // An unreachable host still has a node, which can be matched if the cluster file names the host.
   const expected = [...cluster.hosts, ...unread.map(({ host }) => host).filter(({ named }) => named)].filter(isNode);
   const nameless = unread.filter(({ host }) => isNode(host) && !host.named);
   const versionOf = (host: Host): string => `v${versionsOn(context, host).kubelet}`;
@@ -55,7 +42,7 @@ function judge(context: VerifyContext, registered: Nodes | undefined): CheckResu
     const node = registered.get(name);
     if (!node) return [failing(name, 'the node is not registered', { hint: 'the kubelet registers its node: see the units check' })];
     const ready =
-      node.ready === 'True'
+      node.ready === 'True' || (node.ready === 'False' && context.podNetworkMissing)
         ? []
         : [
             failing(
@@ -82,11 +69,11 @@ function judge(context: VerifyContext, registered: Nodes | undefined): CheckResu
   const strangers = found
     .filter(({ name }) => !leftOut.includes(name) && !expected.some((host) => host.name === name))
     .map(({ name }) => name);
-  // As many of them may be the nodes of hosts whose names are not known.
+  // Each unread host without a known name may account for one unknown node.
   if (strangers.length > nameless.length)
-    findings.push(warning(strangers, 'a node that is not in the cluster file', { hint: strayHint(strangers) }));
+    findings.push(warning(strangers, 'a node that is not in the cluster file', { hint: unmanagedHint(strangers) }));
   return verdict(findings, {
-    message: `${count(expected.length, 'node')} Ready, ${[...new Set(expected.map(versionOf))].join(' and ')}`,
+    message: `${count(expected.length, 'node')} ${context.podNetworkMissing ? 'registered and waiting for a pod network' : 'Ready'}, ${[...new Set(expected.map(versionOf))].join(' and ')}`,
     data: { nodes: found.map(({ name, ready, version: kubelet }) => ({ name, ready: ready === 'True', version: kubelet })) },
   });
 }

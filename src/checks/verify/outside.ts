@@ -1,9 +1,10 @@
 import { count } from '../../base/words.ts';
+import { podNetworkOf } from '../../components/provider.ts';
 import { isNode } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { failing, list, notTried, verdict, type VerifyCheck, type VerifyContext } from './verify.ts';
 
-/** The pods' way out has somebody at its end whom every node needs: its first name server that is not the host itself. */
+/** The target of the outbound test, which every node needs anyway: its first name server that is not on the host itself. */
 export function targetOf({ facts }: VerifyContext, host: Host): string | undefined {
   return facts[host.name]?.resolvConf.nameservers.find((address) => /^\d+\.\d+\.\d+\.\d+$/.test(address) && !address.startsWith('127.'));
 }
@@ -13,10 +14,11 @@ export const outside: VerifyCheck = {
   title: 'Pods can reach addresses outside the cluster',
   covers: isNode,
   deep: true,
-  trial: true,
+  smokeTest: true,
   applies: (context) => context.cluster.hosts.some((host) => isNode(host) && targetOf(context, host) !== undefined),
-  run({ trial }) {
-    const calls = Object.entries(trial.calls).flatMap(([node, own]) =>
+  run(context) {
+    const { smokeTest } = context;
+    const calls = Object.entries(smokeTest.calls).flatMap(([node, own]) =>
       own.filter(({ kind }) => kind === 'outside').map((call) => ({ node, ...call })),
     );
     if (calls.length === 0) return notTried('no pod runs');
@@ -24,7 +26,7 @@ export const outside: VerifyCheck = {
       .filter(({ ok }) => !ok)
       .map(({ node, to, answer }) =>
         failing(node, `a pod here does not reach ${to}, the name server of its node`, {
-          hint: "outbound pod traffic uses the address of the node (flannel's rules in POSTROUTING), and is forwarded: see the forwarding check",
+          hint: podNetworkOf(context).hints.egress,
           evidence: `${node} to ${to}, UDP port 53: ${answer}`,
         }),
       );

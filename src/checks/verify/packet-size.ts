@@ -1,25 +1,26 @@
 import { count } from '../../base/words.ts';
+import { podNetworkOf } from '../../components/provider.ts';
 import { isNode } from '../../components/topology.ts';
-import { takesMtu } from '../../config/rules/network.ts';
 import { failing, list, notTried, verdict, type VerifyFinding, type VerifyCheck } from './verify.ts';
 
-/** A network between the hosts that carries less than it says lets small packets pass, and every real transfer hang. */
+/** If the network between hosts has a smaller MTU than advertised, small packets pass but every real transfer hangs. */
 export const packetSize: VerifyCheck = {
   id: 'packet-size',
   title: 'Full-size packets pass between pods',
   covers: isNode,
-  trial: true,
-  run({ trial, cluster }) {
-    const nodes = Object.keys(trial.pods).filter((node) => trial.pods[node]!.address !== undefined);
-    const nodeOf = (pod: string): string => nodes.find((node) => trial.pods[node]!.name === pod) ?? pod;
+  smokeTest: true,
+  run(context) {
+    const { smokeTest, cluster } = context;
+    const nodes = Object.keys(smokeTest.pods).filter((node) => smokeTest.pods[node]!.address !== undefined);
+    const nodeOf = (pod: string): string => nodes.find((node) => smokeTest.pods[node]!.name === pod) ?? pod;
     const small = (from: string, to: string): boolean =>
-      trial.calls[from]!.some((call) => call.kind === 'pod' && call.to === to && call.ok);
+      smokeTest.calls[from]!.some((call) => call.kind === 'pod' && call.to === to && call.ok);
     const pairs = nodes.flatMap((from) =>
-      trial.calls[from]!.filter((call) => call.kind === 'large' && small(from, call.to)).map((call) => ({ from, ...call })),
+      smokeTest.calls[from]!.filter((call) => call.kind === 'large' && small(from, call.to)).map((call) => ({ from, ...call })),
     );
     if (pairs.length === 0) return notTried('no pod reaches another');
-    const { flannel } = cluster.network;
-    const otherwise = takesMtu(flannel) ? `, or set network.flannel.mtu${flannel.mtu ? ` (now ${flannel.mtu})` : ''}` : '';
+    const { mtuField, mtu } = podNetworkOf(context).encapsulation(cluster);
+    const otherwise = mtuField ? `, or set ${mtuField}${mtu ? ` (now ${mtu})` : ''}` : '';
     const findings: VerifyFinding[] = nodes.flatMap((from) => {
       const lost = pairs.filter((call) => call.from === from && !call.ok);
       if (lost.length === 0) return [];

@@ -1,34 +1,44 @@
 import { count } from '../../base/words.ts';
+import { podNetworkOf } from '../../components/provider.ts';
 import { isNode } from '../../components/topology.ts';
-import { failing, list, notTried, verdict, type CheckResult, type VerifyFinding, type Trial, type VerifyCheck } from './verify.ts';
+import {
+  failing,
+  list,
+  notTried,
+  verdict,
+  type CheckResult,
+  type VerifyFinding,
+  type SmokeTestResult,
+  type VerifyCheck,
+} from './verify.ts';
 
 export const podNetwork: VerifyCheck = {
   id: 'pod-network',
   title: 'Pods can reach each other across all nodes',
   covers: isNode,
-  trial: true,
-  run: ({ trial }) => judge(trial),
+  smokeTest: true,
+  run: (context) => judge(context.smokeTest, podNetworkOf(context).hints.connectivity),
 };
 
-/** Who cannot reach whom, said as a person would: by node where it is a node's fault. */
-function judge(trial: Trial): CheckResult {
-  const nodes = Object.keys(trial.pods).filter((node) => trial.pods[node]!.address !== undefined);
+/** Reports which pods cannot reach which, summarized by node where one node is at fault. */
+function judge(smokeTest: SmokeTestResult, hint: string): CheckResult {
+  const nodes = Object.keys(smokeTest.pods).filter((node) => smokeTest.pods[node]!.address !== undefined);
   if (nodes.length === 0) return notTried('no pod runs');
-  const nodeOf = new Map(nodes.map((node) => [trial.pods[node]!.name, node]));
+  const nodeOf = new Map(nodes.map((node) => [smokeTest.pods[node]!.name, node]));
   const called = nodes.flatMap((from) =>
-    trial.calls[from]!.filter(({ kind }) => kind === 'pod').map((call) => ({
+    smokeTest.calls[from]!.filter(({ kind }) => kind === 'pod').map((call) => ({
       ...call,
       from,
       to: nodeOf.get(call.to)!,
       wrong: call.ok && call.answer !== call.to,
     })),
   );
-  const deaf = nodes.filter((node) => trial.calls[node]!.some(({ kind, ok }) => kind === 'host' && !ok));
+  const deaf = nodes.filter((node) => smokeTest.calls[node]!.some(({ kind, ok }) => kind === 'host' && !ok));
   const findings: VerifyFinding[] = deaf.map((node) => {
-    const { answer } = trial.calls[node]!.find(({ kind, ok }) => kind === 'host' && !ok)!;
+    const { answer } = smokeTest.calls[node]!.find(({ kind, ok }) => kind === 'host' && !ok)!;
     return failing(node, 'the host does not reach its own pod', {
-      hint: 'check the bridge cni0 and the INPUT and OUTPUT rules of the host',
-      evidence: `${node} to ${trial.pods[node]!.address}: ${answer}`,
+      hint: 'check the pod’s interface and the INPUT and OUTPUT rules of the host',
+      evidence: `${node} to ${smokeTest.pods[node]!.address}: ${answer}`,
     });
   });
   const bad = called.filter(({ from, ok, wrong }) => !deaf.includes(from) && (!ok || wrong));
@@ -40,11 +50,10 @@ function judge(trial: Trial): CheckResult {
     const own = between.filter(({ from, to }) => from === node || to === node);
     return own.length > 0 && own.every(({ from, to }) => isBad(from, to));
   });
-  const hint = 'see the forwarding and flannel checks of these hosts; between hosts, UDP port 8472 (vxlan) must pass';
   const evidenceOf = (calls: typeof bad): string =>
     calls
       .slice(0, 4)
-      .map(({ from, to, answer, wrong }) => `${from} to ${to} (${trial.pods[to]!.address}): ${wrong ? `${answer} answered` : answer}`)
+      .map(({ from, to, answer, wrong }) => `${from} to ${to} (${smokeTest.pods[to]!.address}): ${wrong ? `${answer} answered` : answer}`)
       .join('\n');
   if (cutOff.length > 0 && cutOff.length === judged.length) {
     findings.push(

@@ -1,68 +1,97 @@
-import { keptImage } from '../../artifacts/catalogue.ts';
-import { scriptOf } from '../../base/scripts.ts';
-import { KUBECTL } from '../../components/topology.ts';
+import type { TestImage } from '../../components/container-runtime.ts';
 import { isOff } from '../../config/flags.ts';
-import { DENIED, EXEMPT, POD_START, whyNoPause } from './trial.ts';
-import { unlabelledNamespace } from './trial-script.ts';
+import type { Kube } from '../../kube/client.ts';
+import { isKubeError } from '../../kube/errors.ts';
+import { resources } from '../../kube/resources.ts';
+import { isReady, printable } from '../../kube/objects.ts';
+import { unlabelledNamespace } from './smoke-test-objects.ts';
+import { describePod, waitForPods } from './smoke-test-pods.ts';
+import { DENIED, EXEMPT, graceOf, POD_START, testImage, pausePodHint } from './smoke-test.ts';
 import {
-  CONTAINER_STATE,
   failing,
   notTried,
-  unquoted,
   verdict,
   warning,
-  type VerifyFinding,
-  type VerifyCheck,
+  type SmokeTest,
   type VerifyContext,
+  type VerifyFinding,
+  type WorkloadCheck,
 } from './verify.ts';
 
-/** What an API server says that takes no privileged container at all (kubernetes, pkg/apis/core/validation). */
+// The API's status reasons do not say which part of admission refused a pod; only its messages do.
+/** The API server accepts no privileged container at all (kubernetes, pkg/apis/core/validation). */
 const NEVER = /disallowed by cluster policy/;
 const REFUSED = /violates PodSecurity/;
 
-/** CSI drivers, network plugins and agents of nodes are privileged, and everybody else must not be: both halves, each in a namespace of its own. */
-export const privileged: VerifyCheck = {
+/**
+ * CSI drivers, network plugins and node agents need privileges, and other pods must not get them. Each half is tested in its own namespace.
+ */
+export const privileged: WorkloadCheck = {
   id: 'privileged',
   title: 'Privileged pods start only in namespaces that allow them',
-  trial: true,
+  smokeTest: true,
   applies: ({ cluster }) => !isOff(argsOf(cluster)['allow-privileged']),
-  work({ namespace, pods }, { patience, render }) {
-    return scriptOf('checks/privileged', {
-      KUBECTL,
-      MANIFEST: render('verify/privileged.yaml.hbs', { image: keptImage('image-pause') }),
-      NAMESPACE: namespace,
-      UNLABELLED: unlabelledNamespace(namespace),
-      NODES: pods.map(({ name, node }) => `${name} ${node}`).join('\n'),
-      PATIENCE: Math.max(patience, POD_START),
-      STATE: CONTAINER_STATE,
-    });
-  },
-  run({ trial, cluster }) {
-    if (trial.observer === undefined) return notTried(trial.problem ?? 'the smoke test did not run');
-    const said = trial.work['privileged'] ?? '';
-    const here = answerOf(said, 'here');
-    if (here === undefined) return notTried(trial.problem ?? 'no pod runs');
-    const [, node, ready, why] = /^pod (\S+) (\S+) ?(.*)/m.exec(said) ?? [];
-    const started =
-      ready === 'ready'
-        ? []
-        : [
-            here.ok
-              ? failing(node ?? [], `a privileged pod does not start: ${unquoted(why ?? '') || 'no status is available'}`, {
-                  hint: whyNoPause(why ?? ''),
-                })
-              : notMade(here.text),
-          ];
-    const elsewhere = enforces(cluster) ? answerOf(said, 'elsewhere') : undefined;
-    const findings = [...started, ...(elsewhere === undefined ? [] : notRefused(elsewhere))];
-    return verdict(findings, {
-      message: `started on ${node ?? 'a node'}${elsewhere === undefined ? '' : ', refused by a namespace without labels'}`,
-    });
+  async work(test, context) {
+    const node = test.pods[0]?.node;
+    if (node === undefined) return notTried('no pod runs');
+    const image = testImage(context, 'image-pause');
+    const isEnforced = enforces(context.cluster);
+    const findings = await Promise.all([
+      startWhereAllowed(test, node, context),
+      isEnforced
+        ? refusalOf(test.kube, { namespace: unlabelledNamespace(test.namespace), node, image, dryRun: true }).then(notRefused)
+        : [],
+    ]);
+    return verdict(findings.flat(), { message: `started on ${node}${isEnforced ? ', refused by a namespace without labels' : ''}` });
   },
 };
 
-function notMade(text: string): VerifyFinding {
-  // That is what its administrator wants, and no fault.
+async function startWhereAllowed(test: SmokeTest, node: string, context: VerifyContext): Promise<VerifyFinding[]> {
+  const refusal = await refusalOf(test.kube, { namespace: test.namespace, node, image: testImage(context, 'image-pause'), dryRun: false });
+  if (refusal !== undefined) return [notCreated(refusal)];
+  const { pods } = await waitForPods(test, {
+    app: 'privileged',
+    seconds: Math.max(context.patience, POD_START),
+    grace: graceOf(context),
+    until: (found) => isReady(found.get('privileged')),
+  });
+  const pod = pods.get('privileged');
+  if (isReady(pod)) return [];
+  const state = pod ? describePod(pod) : 'no status is available';
+  return [failing(node, `a privileged pod does not start: ${state}`, { hint: pausePodHint(state) })];
+}
+
+/** Creates the pod. Returns the error if the API server does not accept it. */
+async function refusalOf(
+  kube: Kube,
+  { namespace, node, image, dryRun }: { namespace: string; node: string; image: TestImage; dryRun: boolean },
+): Promise<string | undefined> {
+  try {
+    await kube.create({ resource: resources.pods, namespace }, privilegedPod(node, image), { dryRun });
+    return undefined;
+  } catch (error) {
+    if (!isKubeError(error)) throw error;
+    return printable(error.evidence ?? '');
+  }
+}
+
+const privilegedPod = (nodeName: string, image: TestImage): object => ({
+  apiVersion: 'v1',
+  kind: 'Pod',
+  metadata: { name: 'privileged', labels: { app: 'privileged' } },
+  spec: {
+    nodeName,
+    serviceAccountName: 'verify',
+    terminationGracePeriodSeconds: 1,
+    restartPolicy: 'Never',
+    enableServiceLinks: false,
+    tolerations: [{ operator: 'Exists' }],
+    containers: [{ name: 'pause', image: image.reference, imagePullPolicy: image.pullPolicy, securityContext: { privileged: true } }],
+  },
+});
+
+function notCreated(text: string): VerifyFinding {
+  // A policy is the administrator's choice, not a fault.
   if (DENIED.test(text))
     return warning([], 'a policy of the cluster admits no privileged pod, so none was tested', { hint: EXEMPT, evidence: text });
   if (NEVER.test(text))
@@ -78,15 +107,15 @@ function notMade(text: string): VerifyFinding {
   });
 }
 
-function notRefused({ ok, text }: Answer): VerifyFinding[] {
-  // Where nothing privileged is taken at all, PodSecurity is not asked.
-  if (REFUSED.test(text) || NEVER.test(text)) return [];
-  if (ok)
+function notRefused(text: string | undefined): VerifyFinding[] {
+  if (text === undefined)
     return [
       failing([], 'a namespace without labels accepts a privileged pod: Pod Security is not enforced', {
         hint: 'kube-apiserver needs --admission-control-config-file with the defaults of PodSecurity: slipway apply restores both',
       }),
     ];
+  // An API server that accepts no privileged pod does not get as far as Pod Security.
+  if (REFUSED.test(text) || NEVER.test(text)) return [];
   return [
     failing([], 'a namespace without labels refuses a privileged pod for a reason other than Pod Security', {
       hint: 'check the API server’s response and the admission webhooks for pods',
@@ -95,20 +124,9 @@ function notRefused({ ok, text }: Answer): VerifyFinding[] {
   ];
 }
 
-interface Answer {
-  ok: boolean;
-  text: string;
-}
-
-/** What `kubectl create` ended with and said. */
-function answerOf(said: string, where: 'here' | 'elsewhere'): Answer | undefined {
-  const [, code, text] = new RegExp(`^${where} (\\d+) ?(.*)`, 'm').exec(said) ?? [];
-  return code === undefined ? undefined : { ok: code === '0', text: text! };
-}
-
 const argsOf = ({ components }: VerifyContext['cluster']): Readonly<Record<string, string>> => components['kube-apiserver']?.args ?? {};
 
-/** Unless the cluster file has Pod Security its own way. */
+/** False if the cluster file configures Pod Security itself. */
 function enforces(cluster: VerifyContext['cluster']): boolean {
   const { 'admission-control-config-file': file, 'disable-admission-plugins': without = '' } = argsOf(cluster);
   return file === undefined && !without.split(',').includes('PodSecurity');

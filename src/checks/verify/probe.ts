@@ -5,12 +5,12 @@ import type { Host } from '../../config/cluster.ts';
 import { RUN } from '../../engine/state.ts';
 import { outputTimesOf } from '../../view/nodes.ts';
 import { longestTakeover } from './leader.ts';
-import type { VerifyCheck, VerifyContext } from './verify.ts';
+import type { AnyCheck, VerifyContext } from './verify.ts';
 
-/** Seconds that a probe may take beyond what it waits for on purpose. */
+/** Seconds that a probe may take beyond its deliberate waits. */
 const PROBE = 25;
-/** The same where nobody waits for anything. An API server that answers does so at once, but a busy host takes some seconds to start all who ask. */
-const LOOK = 10;
+/** The timeout when nothing is waited for. A working API server responds at once, but a busy host needs seconds to start all probes. */
+const NO_WAIT_TIMEOUT = 10;
 
 /** What all probes printed: by host, by check. */
 export interface Seen {
@@ -19,8 +19,8 @@ export interface Seen {
 }
 
 /**
- * One script for all probes of a host: they run side by side, each for `seconds` at most (an API server without etcd keeps its callers
- * waiting), and each prints a section.
+ * Combines all probes of a host in one script. They run in parallel, each for at most `seconds` (an API server without etcd keeps its
+ * callers waiting), and each prints a section.
  */
 export function probeScript(probes: Readonly<Record<string, string>>, seconds: number): string {
   const file = (id: string): string => `"$s_d"/${quote(id)}`;
@@ -38,7 +38,7 @@ export function probeScript(probes: Readonly<Record<string, string>>, seconds: n
   ].join('\n');
 }
 
-/** The inverse of probeScript, with nothing but the probes that were `asked` for; undefined when the output is not whole. */
+/** Parses the output of probeScript, keeping only the probes in `asked`. Returns undefined if the output is incomplete. */
 export function parseProbes(output: string, asked: readonly string[]): Record<string, string> | undefined {
   const { end, ...probes } = Object.fromEntries(
     output
@@ -52,8 +52,8 @@ export function parseProbes(output: string, asked: readonly string[]): Record<st
   return end === undefined ? undefined : Object.fromEntries(Object.entries(probes).filter(([id]) => asked.includes(id)));
 }
 
-/** Looks at all hosts at once, each in one round trip. A host that does not answer is a finding, not the end. */
-export async function probeHosts(context: VerifyContext, checks: readonly VerifyCheck[]): Promise<Seen> {
+/** Probes all hosts in parallel, each in one round trip. An unreachable host becomes a finding and does not abort the verification. */
+export async function probeHosts(context: VerifyContext, checks: readonly Pick<AnyCheck, 'id' | 'probe'>[]): Promise<Seen> {
   const output: Record<string, Record<string, string>> = {};
   const unreachable: Record<string, string> = {};
   await Promise.all(
@@ -70,7 +70,7 @@ export async function probeHosts(context: VerifyContext, checks: readonly Verify
 
 async function probeHost(
   context: VerifyContext,
-  { checks, host }: { checks: readonly VerifyCheck[]; host: Host },
+  { checks, host }: { checks: readonly Pick<AnyCheck, 'id' | 'probe'>[]; host: Host },
 ): Promise<Record<string, string>> {
   const probes = Object.fromEntries(
     checks.flatMap((check) => {
@@ -78,7 +78,7 @@ async function probeHost(
       return text === undefined ? [] : [[check.id, text]];
     }),
   );
-  const seconds = context.patience === 0 ? LOOK : context.patience + Math.max(PROBE, longestTakeover(context.cluster));
+  const seconds = context.patience === 0 ? NO_WAIT_TIMEOUT : context.patience + Math.max(PROBE, longestTakeover(context.cluster));
   const script = probeScript(probes, seconds);
   const outputTimes = outputTimesOf(host, context.cluster.hosts.length + context.leftOut.length + context.unread.length);
   for (let attempt = 1; ; attempt++) {
@@ -86,7 +86,7 @@ async function probeHost(
     const result = await runner.run(script, { timeoutMs: (seconds + PROBE) * 1000, outputTimes, signal: context.stop });
     const seen = parseProbes(result.stdout, Object.keys(probes));
     if (seen) return seen;
-    // It only looks, so it can be done again: somebody may have ended it.
+    // The script may have been killed. It is read-only, so it is safe to retry.
     if (attempt === 2)
       throw new Error(
         `the inspection of ${host.name} ended early (exit code ${result.code})${result.stderr === '' ? '' : `: ${result.stderr.trim().slice(-300)}`}`,

@@ -6,9 +6,9 @@ export const services: VerifyCheck = {
   id: 'services',
   title: 'Service addresses work from every pod and every host',
   covers: isNode,
-  trial: true,
-  run({ trial }) {
-    const calls = Object.entries(trial.calls).flatMap(([node, own]) =>
+  smokeTest: true,
+  run({ smokeTest }) {
+    const calls = Object.entries(smokeTest.calls).flatMap(([node, own]) =>
       own.filter(({ kind }) => kind === 'service' || kind === 'host-service').map((call) => ({ node, ...call })),
     );
     if (calls.length === 0) return notTried('no pod runs');
@@ -18,11 +18,11 @@ export const services: VerifyCheck = {
       .map(({ node, kind, answer }) =>
         failing(node, `${kind === 'service' ? 'pods here do' : 'the host does'} not reach the address of a Service`, {
           hint,
-          evidence: `${node}${kind === 'service' ? ' (pod)' : ''} to ${trial.services?.echo}: ${answer}`,
+          evidence: `${node}${kind === 'service' ? ' (pod)' : ''} to ${smokeTest.services?.echo}: ${answer}`,
         }),
       );
     return verdict(findings, {
-      message: `${trial.services?.echo} from ${count(calls.filter(({ kind }) => kind === 'service').length, 'pod')} and ${count(calls.filter(({ kind }) => kind === 'host-service').length, 'host')}`,
+      message: `${smokeTest.services?.echo} from ${count(calls.filter(({ kind }) => kind === 'service').length, 'pod')} and ${count(calls.filter(({ kind }) => kind === 'host-service').length, 'host')}`,
     });
   },
 };

@@ -10,7 +10,7 @@ import {
 } from '../../components/snapshots.ts';
 import { isEtcdMember } from '../../components/topology.ts';
 import { newestFirst, parseSnapshots } from '../../view/snapshots.ts';
-import { cannotRun, failingOnlyWhenAsked, timerProbe, type Scheduled } from './timers.ts';
+import { cannotRun, warnOnlyAfterRun, timerProbe, type Scheduled } from './timers.ts';
 import { failing, verdict, warning, type CheckContext, type VerifyCheck, type VerifyFinding } from './verify.ts';
 
 const SCHEDULED: Scheduled = { component, timer: SNAPSHOT_TIMER, makes: 'local etcd snapshots' };
@@ -41,7 +41,7 @@ ${SNAPSHOTS_PROBE.script}`
       now,
     );
     const findings = seen.flatMap(({ host, text }) => findingsOn(context, host, text));
-    return verdict(failingOnlyWhenAsked(context, findings), {
+    return verdict(warnOnlyAfterRun(context, findings), {
       message: all[0] ? `${count(all.length, 'snapshot')}, the newest is ${age(now - all[0].time)} old` : 'none was due yet',
     });
   },

@@ -15,12 +15,12 @@ export interface Scheduled {
 
 /** Shell text that prints whether the timer will fire, and which of the component's files are missing. */
 export function timerProbe(context: VerifyContext, host: Host, { component, timer }: Scheduled): Shell {
-  const { files = [], links = {}, artefacts = [] } = declared(context, host).find((one) => one.component === component)!.declaration;
-  const needed = [...files.map(({ path }) => path), ...Object.keys(links), ...artefacts.map((name) => `${BIN}/${name}`)];
+  const { files = [], links = {}, artifacts = [] } = declared(context, host).find((one) => one.component === component)!.declaration;
+  const needed = [...files.map(({ path }) => path), ...Object.keys(links), ...artifacts.map((name) => `${BIN}/${name}`)];
   return scriptOf('checks/timer', { TIMER: timer, FILES: needed });
 }
 
-/** What keeps the next run from happening, by the lines that `timerProbe` printed. */
+/** The problems that prevent the next run, from the output of `timerProbe`. */
 export function cannotRun(host: string, lines: readonly string[], { timer, makes }: Scheduled): VerifyFinding[] {
   const missing = lines.flatMap((line) => /^missing (\/\S{1,300})$/.exec(line)?.[1] ?? []);
   if (missing.length > 0) return [failing(host, `${makes} cannot run without ${list(missing, 2)}`, { hint: 'slipway apply' })];
@@ -31,8 +31,8 @@ export function cannotRun(host: string, lines: readonly string[], { timer, makes
 }
 
 /**
- * At the end of a command that changed the cluster, missing backups are warnings: that command has done its own work, and may even have fixed the cause.
- * They fail `status` and `verify`.
+ * At the end of a command that changed the cluster, missing backups are warnings: that command has done its own work, and may even have
+ * fixed the cause. They fail `status` and `verify`.
  */
-export const failingOnlyWhenAsked = ({ statesAreCurrent }: VerifyContext, findings: readonly VerifyFinding[]): VerifyFinding[] =>
+export const warnOnlyAfterRun = ({ statesAreCurrent }: VerifyContext, findings: readonly VerifyFinding[]): VerifyFinding[] =>
   findings.map((finding) => (statesAreCurrent ? finding : { ...finding, ok: 'warn' }));

@@ -1,30 +1,20 @@
-import * as z from 'zod';
-import { parseJson } from '../../base/json.ts';
-import { sh } from '../../base/quote.ts';
-import { isControlPlane, KUBECTL } from '../../components/topology.ts';
-import { POLICIES_PATH, policyNameSchema } from '../../view/network-policies.ts';
-import { asked } from './health.ts';
-import { failing, notTried, verdict, warning, type VerifyCheck } from './verify.ts';
+import { podNetworkOf } from '../../components/provider.ts';
+import { readAnswer } from '../../kube/answer.ts';
+import { namedSchema, pageOf, qualifiedName } from '../../kube/objects.ts';
+import { pathOf, resources } from '../../kube/resources.ts';
+import { failing, verdict, warning, type ApiCheck } from './verify.ts';
 
-const FIRST_POLICIES = `${POLICIES_PATH}?limit=5`;
-
-const pageSchema = z.object({
-  metadata: z.object({ remainingItemCount: z.number().default(0) }),
-  items: z.array(policyNameSchema),
-});
+/** The first page is enough: it says how many more there are. */
+const FIRST_POLICIES = `${pathOf({ resource: resources.networkPolicies })}?limit=5`;
 
 /** The API accepts a NetworkPolicy whether or not anything enforces it. */
-export const unenforcedPolicies: VerifyCheck = {
+export const unenforcedPolicies: ApiCheck = {
   id: 'unenforced-policies',
   title: 'No NetworkPolicy is ignored',
-  applies: ({ cluster }) => !cluster.network.networkPolicy,
-  probe: (host) => (isControlPlane(host) ? `${KUBECTL} --request-timeout=10s ${sh`get --raw ${FIRST_POLICIES}`}` : undefined),
-  run(context) {
-    const page = asked(context)
-      .map((host) => parseJson(context.seen(host)!, pageSchema))
-      .find((answer) => answer !== undefined);
-    if (page === undefined) return notTried('no API server responds');
-    const names = page.items;
+  applies: (context) => !podNetworkOf(context).enforcesPolicy(context.cluster),
+  async query(kube, context) {
+    const page = readAnswer(kube.host, await kube.raw(FIRST_POLICIES), pageOf(namedSchema));
+    const names = page.items.map(qualifiedName);
     const more = page.metadata.remainingItemCount > 0 ? ` and ${page.metadata.remainingItemCount} more` : '';
     // A run that did what the cluster file says has not failed.
     const finding = (context.statesAreCurrent ? failing : warning)(

@@ -1,4 +1,4 @@
-/** What of a unit's log is shown when the unit is broken, and what it points to. */
+/** The number of log lines shown for a broken unit. */
 
 import { PROXY_KUBECONFIG } from '../../components/kube-proxy.ts';
 import { SCHEDULER_KUBECONFIG } from '../../components/kube-scheduler.ts';
@@ -8,15 +8,15 @@ const KEEP = 8;
 /** Characters of a line that are shown. */
 const WIDTH = 300;
 
-/** Characters of a line that are looked at: what is longer explains nothing, and would be searched for long. */
-const LOOKED_AT = 2_000;
+/** Characters of a line that are examined. More would explain nothing and make matching slow. */
+const MAX_LINE_LENGTH = 2_000;
 
-/** Milliseconds before the last line: what a daemon said an hour ago does not explain how it ended. */
-const LATELY = 120_000;
+/** How far before the last line to read, in milliseconds: an hour-old message does not explain why a daemon exited. */
+const RECENT_MS = 120_000;
 
 /**
- * The lines that explain: fatal and error lines first, the last of each kind, said once however often they were written.
- * Takes the lines of `journalctl -o short-iso`.
+ * Picks the lines that explain a failure from the output of `journalctl -o short-iso`. Prefers fatal and error lines, and keeps only the
+ * last of each repeated message.
  */
 export function relevantLines(log: string, keep = KEEP): string[] {
   const seen = new Map<string, { at: number; line: string; rank: number; times: number }>();
@@ -28,7 +28,7 @@ export function relevantLines(log: string, keep = KEEP): string[] {
   }
   const all = [...seen.values()];
   const best = all.reduce((least, { rank }) => Math.min(least, rank), Infinity);
-  // Where a program says what is wrong, its small talk does not help; systemd's own words stay, because they tell how it ended.
+  // If the program logged an error, drop its informational lines. Keep systemd's lines, which show how it exited.
   const chosen = all
     .filter(({ rank }) => rank <= Math.max(best, 2))
     .sort((a, b) => a.rank - b.rank || b.at - a.at)
@@ -40,8 +40,8 @@ export function relevantLines(log: string, keep = KEEP): string[] {
 }
 
 /**
- * Shortens what a failed wait printed (src/engine/actions/wait.ts): of every unit's log the lines that explain, and what they point to.
- * Text without logs stays as it is.
+ * Shortens the output of a failed wait (src/engine/actions/wait.ts) to the relevant lines of each unit's log, and adds a hint. Text without
+ * logs is returned unchanged.
  */
 export function explainUnits(evidence: string): { evidence: string; hint?: string } {
   const [head = '', ...sections] = evidence.split(/^(?=\S+\.service is .* its last log lines:$)/m);
@@ -57,29 +57,29 @@ export function explainUnits(evidence: string): { evidence: string; hint?: strin
   };
 }
 
-/** What systemd said last of a unit that somebody stopped: its own log is then none of the reason. */
-export function lastWords(log: string): string[] {
+/** systemd's last lines about a unit that was stopped manually. The unit's own log does not explain that. */
+export function lastLogLines(log: string): string[] {
   const lines = linesOf(log).filter((line) => / systemd\[1\]: /.test(line));
   return lines.slice(-2).map((line) => line.replace(/^(\S+) \S+ systemd\[1\]: /, '$1 '));
 }
 
 function linesOf(log: string): string[] {
-  return log.split('\n').map((line) => line.slice(0, LOOKED_AT));
+  return log.split('\n').map((line) => line.slice(0, MAX_LINE_LENGTH));
 }
 
 function recent(lines: readonly string[]): string[] {
   const timeOf = (line: string): number => Date.parse(line.slice(0, line.indexOf(' ')).replace(/([+-]\d\d)(\d\d)$/, '$1:$2'));
   const last = lines.map(timeOf).reduce((latest, time) => (time > latest ? time : latest), -Infinity);
-  // A line without a time goes on from the one before.
+  // A line without a timestamp continues the previous one.
   let keep = true;
   return lines.filter((line) => {
     const time = timeOf(line);
-    if (!Number.isNaN(time)) keep = time >= last - LATELY;
+    if (!Number.isNaN(time)) keep = time >= last - RECENT_MS;
     return keep;
   });
 }
 
-/** `2026-11-21T08:35:10+0000 cp-1 kubelet[123]: ` is the same for all. */
+/** Strips the journal prefix, such as `2026-11-21T08:35:10+0000 cp-1 kubelet[123]: `. */
 function withoutPrefix(line: string): string {
   return line
     .replace(/^\d{4}-\d\d-\d\dT[\d:.]+(?:[+-]\d\d:?\d\d|Z)? \S+ ([^\s:[]+)(?:\[\d+\])?: /, (_, program: string) =>
@@ -88,7 +88,7 @@ function withoutPrefix(line: string): string {
     .trim();
 }
 
-/** Equal but for times, numbers and addresses is equal. */
+/** Lines that differ only in times, numbers and addresses get the same fingerprint. */
 function fingerprint(line: string): string {
   return line
     .replace(/^[IWEF]\d{4} \S+ +\d+ /, '')
@@ -96,7 +96,7 @@ function fingerprint(line: string): string {
     .replace(/0x[0-9a-f]+|[0-9a-f]{8,}|\d+/gi, '#');
 }
 
-/** 0: why it ended; 1: errors; 2: warnings and what systemd says; 3: everything else. */
+/** 0: fatal errors; 1: errors; 2: warnings and systemd's messages; 3: everything else. */
 function rankOf(line: string): number {
   if (/^F\d{4} |"level":"(?:fatal|panic)"|level=fatal|^panic:|^fatal error:|^Error: |^\[ALERT\]/.test(line)) return 0;
   if (/^E\d{4} .*"command failed"|"Failed to run/.test(line)) return 0;
@@ -111,7 +111,7 @@ interface Sign {
   hint: string;
 }
 
-/** Words in a log, and what they mean on a host of ours. The first that matches counts. */
+/** Log patterns and their hints. The first match wins. */
 const signs: readonly Sign[] = [
   {
     // Hosts keep the earlier wording of the script (formats/rewordings.ts).
@@ -148,7 +148,7 @@ const signs: readonly Sign[] = [
   },
   { pattern: /exec format error|status=203\/EXEC/i, hint: 'its binary cannot be run: slipway apply reinstalls it' },
   { pattern: /swap/i, hint: 'swap is on: swapoff -a, and take it out of /etc/fstab' },
-  // Its fence has killed it, not the kernel.
+  // The API server's fencing script killed it, not the kernel.
   { pattern: /the API server starts when it does/, hint: 'fix etcd: the API server then starts automatically' },
   {
     pattern: /status=137|signal=?9|killed, status=9|oom[- ]kill/i,
@@ -166,7 +166,10 @@ const signs: readonly Sign[] = [
     pattern: /127\.0\.0\.1:6443.*(?:refused|EOF|deadline|timeout)/i,
     hint: 'the API server on this host does not answer: systemctl status kube-apiserver',
   },
-  { pattern: /containerd\.sock/i, hint: 'containerd does not answer: systemctl status containerd' },
+  {
+    pattern: /validate CRI v1 (?:runtime|image) API|failed to run Kubelet: validate service connection/i,
+    hint: 'the container runtime does not respond on its socket: check its service with systemctl status',
+  },
   {
     pattern: /no such file or directory/i,
     hint: 'a file is missing: slipway apply restores managed files; you must provide any file named by a custom flag, outside /root, /home or /tmp',
@@ -178,7 +181,7 @@ const signs: readonly Sign[] = [
   { pattern: /unauthorized|forbidden/i, hint: 'the API refuses its identity: slipway apply renews certificates and permissions' },
 ];
 
-/** What the lines point to; undefined: nothing known. */
+/** The hint for these log lines, or undefined if no pattern matches. */
 export function hintFor(lines: readonly string[]): string | undefined {
   return signs.find(({ pattern }) => lines.some((line) => pattern.test(line)))?.hint;
 }

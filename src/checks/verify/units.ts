@@ -4,9 +4,9 @@ import { scriptOf } from '../../base/scripts.ts';
 import { unitsIn } from '../../components/declare.ts';
 import { isUp, readUnits, staysDown, type UnitActivity } from '../../engine/state.ts';
 import { hasLostData } from '../../view/members.ts';
-import { hintFor, lastWords, relevantLines } from './unit-log.ts';
+import { hintFor, lastLogLines, relevantLines } from './unit-log.ts';
 import {
-  COMING_UP,
+  STARTUP_SECONDS,
   declared,
   failing,
   verdict,
@@ -26,18 +26,18 @@ export const units: VerifyCheck = {
   covers: () => true,
   probe: (host, context) => scriptOf('checks/units', { UNITS: declared(context, host).flatMap(unitsIn), PATIENCE: context.patience }),
   run(context) {
-    const looks = context.cluster.hosts.flatMap((host) => {
+    const byHost = context.cluster.hosts.flatMap((host) => {
       const output = context.seen(host);
       return output === undefined ? [] : [{ host, ...parseUnits(output) }];
     });
-    const findings = looks.flatMap(({ host, ...look }) => judge(host, unitsOf(context, host), look));
-    const warnings = looks.flatMap(({ host, after }) => stoppedCompanions(context, host, after));
-    const restarts = looks.flatMap(({ host, after }) =>
+    const findings = byHost.flatMap(({ host, ...look }) => judge(host, unitsOf(context, host), look));
+    const warnings = byHost.flatMap(({ host, after }) => stoppedCompanions(context, host, after));
+    const restarts = byHost.flatMap(({ host, after }) =>
       Object.entries(after).flatMap(([unit, { restarts: n }]) => (n > 0 ? [{ host: host.name, unit, restarts: n }] : [])),
     );
-    const total = looks.reduce((sum, { host }) => sum + unitsOf(context, host).length, 0);
+    const total = byHost.reduce((sum, { host }) => sum + unitsOf(context, host).length, 0);
     return verdict([...findings, ...warnings], {
-      message: `${count(total, 'unit')} on ${count(looks.length, 'host')}`,
+      message: `${count(total, 'unit')} on ${count(byHost.length, 'host')}`,
       data: { units: total, restarts },
     });
   },
@@ -49,15 +49,15 @@ interface Unit extends UnitActivity {
   result: string;
 }
 
-/** Two looks at a host's units, and the logs of those that are not well; all by their names. */
-interface Look {
+/** Two samples of a host's unit states, and the logs of the unhealthy units, all keyed by unit name. */
+interface Samples {
   before: Record<string, Unit>;
   after: Record<string, Unit>;
   logs: Record<string, string>;
 }
 
-/** The inverse of the probe. */
-function parseUnits(output: string): Look {
+/** Parses the probe's output. */
+function parseUnits(output: string): Samples {
   const [, before = '', rest = ''] = /^@before\n([\s\S]*?)\n@after\n([\s\S]*)$/.exec(output.trim()) ?? [];
   const [after = '', ...logs] = rest.split(/\n@log /);
   const read = (text: string): Record<string, Unit> =>
@@ -69,7 +69,7 @@ function parseUnits(output: string): Look {
   };
 }
 
-function judge(host: Host, names: readonly string[], { before, after, logs }: Look): VerifyFinding[] {
+function judge(host: Host, names: readonly string[], { before, after, logs }: Samples): VerifyFinding[] {
   return names.flatMap((name) => {
     const unit = after[name];
     if (!unit?.loaded) return [notLoaded(host, name, unit)];
@@ -78,7 +78,7 @@ function judge(host: Host, names: readonly string[], { before, after, logs }: Lo
     if (what === undefined) return [];
     const stopped = unit.active === 'inactive' && unit.result === 'success';
     const log = logs[name] ?? '';
-    const lines = stopped ? lastWords(log) : relevantLines(log);
+    const lines = stopped ? lastLogLines(log) : relevantLines(log);
     const evidence = lines.length > 0 ? [`${host.name} ${name}:`, ...lines.map((line) => `  ${line}`)].join('\n') : undefined;
     const hint = stopped
       ? `it was stopped manually: start it with slipway apply or systemctl start ${name}`
@@ -94,7 +94,7 @@ const notLoaded = (host: Host, name: string, unit: UnitActivity | undefined): Ve
       })
     : failing(host.name, `${name} is not installed`, { hint: 'slipway apply installs it' });
 
-/** Beside a unit that is down itself they are not worth a word. */
+/** Warns of stopped companion units, unless their main unit is down too. */
 function stoppedCompanions(context: VerifyContext, host: Host, states: Readonly<Record<string, UnitActivity>>): VerifyFinding[] {
   return declared(context, host)
     .filter(({ declaration: { unit } }) => unit === undefined || states[unit.name]?.active === 'active')
@@ -106,7 +106,7 @@ function stoppedCompanions(context: VerifyContext, host: Host, states: Readonly<
     });
 }
 
-/** What is wrong with a unit, in words after its name; undefined: nothing. `more`: restarts between two looks. */
+/** Describes a unit's problem, to follow its name; undefined if it is healthy. `more` counts restarts between the two samples. */
 function state({ active, sub, result, restarts }: Unit, more: number): string | undefined {
   if (active === 'active' && more === 0) return undefined;
   if (active === 'active' || sub === 'auto-restart' || (active === 'activating' && more > 0))
@@ -115,11 +115,11 @@ function state({ active, sub, result, restarts }: Unit, more: number): string | 
   return `is ${active}${result && result !== 'success' ? ` (${result})` : ''}`;
 }
 
-/** Restarts from which a unit that is starting once more is taken to be in a loop. */
+/** The number of restarts after which an activating unit counts as crash-looping. */
 const LOOP = 3;
 
-/** After a boot daemons end until what they need is there. */
-const hasJustBooted = ({ facts }: VerifyContext, { name }: Host): boolean => (facts[name]?.uptime ?? Infinity) < COMING_UP;
+/** After a boot, daemons exit and restart until their dependencies are up. */
+const hasJustBooted = ({ facts }: VerifyContext, { name }: Host): boolean => (facts[name]?.uptime ?? Infinity) < STARTUP_SECONDS;
 
 function fromStates(context: VerifyContext): CheckResult {
   const findings = context.cluster.hosts.flatMap((host) =>

@@ -4,13 +4,13 @@ import type { Io } from '../io.ts';
 import { interruptible } from '../run/interrupt.ts';
 import { screen, shown } from '../writer.ts';
 
-/** A question whose answer is typed, a text. */
+/** Prompts for a line of text. */
 export const askText = async (io: Io, message: string): Promise<string> => (await asking<string>(io, message, { type: 'input' })).trim();
 
 /** A yes-or-no question; no is the default. */
 export const ask = (io: Io, message: string): Promise<boolean> => asking(io, message, { type: 'confirm', default: false });
 
-/** A question whose answer is shown neither now nor later. */
+/** Prompts for a secret. The answer is masked while it is typed and redacted from all later output. */
 export async function askSecret(io: Io, message: string): Promise<string> {
   const answer = await asking<string>(io, message, { type: 'password', mask: '*' });
   hide(answer);
@@ -19,7 +19,7 @@ export async function askSecret(io: Io, message: string): Promise<string> {
 
 type Kind = { type: 'input' } | { type: 'confirm'; default: boolean } | { type: 'password'; mask: string };
 
-/** On standard error: standard output may be a file. Ctrl-C, a signal or the end of the input at the question means that nothing was wanted. */
+/** Prompts on stderr, because stdout may be a file. Ctrl-C, a signal or the end of input throws ABORTED. */
 async function asking<T>(io: Io, message: string, kind: Kind): Promise<T> {
   const { createPromptModule } = await import('inquirer');
   const input = new AbortController();

@@ -7,7 +7,7 @@ import type { GlobalOptions } from '../commands/options.ts';
 import type { Io } from '../io.ts';
 import { askSecret } from './ask.ts';
 
-/** What has a passphrase, and which variables of the environment have it, or name a file that has it. */
+/** What can be protected by a passphrase, and the environment variables that hold the passphrase or the path of a file with it. */
 const locked = {
   backup: {
     what: 'the backup',
@@ -30,7 +30,7 @@ interface Asking {
   of?: keyof typeof locked;
 }
 
-/** What was typed for a state directory is not asked for again in the same run. */
+/** Caches the typed passphrase of the state directory, so that a run prompts for it only once. */
 const typed = new WeakMap<Io['secrets'], string>();
 
 /** A passphrase, from the environment or a terminal; a `new` one is typed twice. Throws PASSPHRASE_NEEDED (usage). */
@@ -72,7 +72,10 @@ export const askStatePassphrase =
     return askPassphrase('new', { options, io, of: 'state' });
   };
 
-/** What opens a file: the private keys of `identity`, or a passphrase. Throws BACKUP_KEY_WRONG (usage) where only a private key would. */
+/**
+ * The keys that decrypt a file: the private keys in `identity`, or a passphrase. Throws BACKUP_KEY_WRONG (usage) if the file needs a
+ * private key and none was given.
+ */
 export async function askKeys(
   file: string,
   { identity, wantsPassphrase, ...asking }: Asking & { identity: string | undefined; wantsPassphrase: boolean },

@@ -4,15 +4,15 @@ import type { GlobalOptions } from '../commands/options.ts';
 import { askText } from './ask.ts';
 
 export interface NameQuestion {
-  /** The cluster's name, which is to be typed. */
+  /** The cluster name that the user must type. */
   name: string;
-  /** What `--confirm` said. */
+  /** The value of `--confirm`. */
   given: string | undefined;
   /** What will be lost, as a sentence. */
   warning: string;
 }
 
-/** What cannot be undone is confirmed by the cluster's name. Throws CONFIRMATION_NEEDED and CONFIRMATION_WRONG (usage). */
+/** Confirms an irreversible action by asking for the cluster name. Throws CONFIRMATION_NEEDED and CONFIRMATION_WRONG (usage). */
 export async function confirmByName(
   { name, given, warning }: NameQuestion,
   { options, io }: { options: GlobalOptions; io: Io },
@@ -33,7 +33,7 @@ export async function confirmByName(
   return false;
 }
 
-/** Before any host is asked. */
+/** Rejects a wrong `--confirm` value. Call it before connecting to any host. */
 export function refuseWrongName(name: string, given: string | undefined): void {
   if (given === undefined || given === name) return;
   throw new SlipwayError(`the cluster’s name is ${name}, not ${given}`, {

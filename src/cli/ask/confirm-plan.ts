@@ -10,11 +10,11 @@ import { ask } from './ask.ts';
 interface Confirming {
   options: GlobalOptions;
   io: Io;
-  /** What else should be known, behind the plan. */
+  /** Printed after the plan. */
   note?: string | undefined;
 }
 
-/** Shows the plan and asks, unless --yes answers. */
+/** Shows the plan and asks for confirmation, unless --yes was given. */
 export function confirmPlan({ settleDisplay }: CommandSession, { options, io, note }: Confirming): Confirm {
   return async ({ plan, diffs, context: { cluster, limit } }) => {
     await settleDisplay();

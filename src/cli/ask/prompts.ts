@@ -4,23 +4,26 @@ import type { GlobalOptions } from '../commands/options.ts';
 import type { Io } from '../io.ts';
 import { ask, askSecret } from './ask.ts';
 
-/** For runs without a person: what a CI system keeps as its secrets. */
+/** The environment variables that supply secrets to unattended runs, such as CI jobs. */
 const variables = {
   password: 'SLIPWAY_SSH_PASSWORD',
   'jump-password': 'SLIPWAY_JUMP_PASSWORD',
-  // What a login asks besides is good once, or is not known beforehand.
+  // Other login prompts ask for one-time codes, or are not known in advance.
   answer: undefined,
   passphrase: 'SLIPWAY_KEY_PASSPHRASE',
   'sudo-password': 'SLIPWAY_SUDO_PASSWORD',
 } as const;
 
-/** What the environment says to a question of this kind. */
+/** The secret of this kind from the environment, if it is set. */
 export function secretFromEnvironment({ secrets }: Io, kind: SecretQuestion['kind']): string | undefined {
   const variable = variables[kind];
   return (variable && secrets[variable]) || undefined;
 }
 
-/** Answers the questions of connections from a terminal, which is `settle`d first, or not at all. Host keys are only ever confirmed by a person. */
+/**
+ * Handles the prompts of SSH connections. It calls `settle` to pause the progress display before it prompts, and gives no answer if it
+ * cannot prompt. Host keys can only be confirmed interactively.
+ */
 export function prompts(
   io: Io,
   { options, settle = async () => {} }: { options: Pick<GlobalOptions, 'input' | 'yes'>; settle?: () => Promise<void> },

@@ -4,7 +4,7 @@ import { isSlipwayError } from '../../base/errors.ts';
 import { attempt } from '../../lab/command.ts';
 import { debianSources, parseAptOptions, rewriteSources } from '../../lab/sources.ts';
 
-/** Where a machine finds Debian that does not use it itself. */
+/** Debian's official archives, for a machine that has no Debian sources of its own. */
 const official = (codename: string): string[] => [
   `deb http://deb.debian.org/debian ${codename} main`,
   `deb http://deb.debian.org/debian ${codename}-updates main`,
@@ -12,7 +12,8 @@ const official = (codename: string): string[] => [
 ];
 
 /**
- * Package sources for a system: the mirror that is named, else those of this machine, else Debian's own. Throws BUNDLE_SYSTEM_UNKNOWN (usage).
+ * The apt sources for an operating system: the given mirror, else this machine's sources, else Debian's official ones. Throws
+ * BUNDLE_SYSTEM_UNKNOWN (usage).
  */
 export async function aptSources(
   system: string,
@@ -24,13 +25,13 @@ export async function aptSources(
   try {
     return rewriteSources(await debianSources(join(cacheDirectory, 'apt-sources.json')), codename);
   } catch (error) {
-    // No Debian among this machine's sources, or no apt at all: the next question says so.
+    // This machine has no Debian sources, or no apt at all. A missing apt is reported by the next apt command.
     if (isSlipwayError(error) && ['LAB_NO_MIRROR', 'LAB_COMMAND_FAILED'].includes(error.code)) return official(codename);
     throw error;
   }
 }
 
-/** What apt needs of this machine's settings to reach an archive: its proxy. */
+/** The apt settings of this machine that are needed to reach an archive: its proxy. */
 export async function aptOptions(): Promise<string[]> {
   return parseAptOptions(
     await attempt('apt-config', ['dump']).then(

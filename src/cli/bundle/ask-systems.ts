@@ -17,7 +17,7 @@ export interface HostSystem {
   arch: Architecture;
 }
 
-/** Asks every host what it is; changes nothing there. */
+/** Queries every host for its operating system and architecture. Changes nothing on the hosts. */
 export async function askSystems(
   cluster: Cluster,
   { input, io, signal }: { input: boolean; io: Io; signal: AbortSignal },

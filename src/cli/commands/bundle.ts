@@ -1,21 +1,24 @@
 import { stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { checkEveryByte } from '../../artifacts/bundle-file.ts';
+import { fetchImage, renderAddonImages } from '../../addons/charts/images.ts';
+import { verifyBundleFile } from '../../artifacts/bundle-file.ts';
 import { writeBundle, type BundlePart } from '../../artifacts/bundle.ts';
 import { contentDigest } from '../../artifacts/digest.ts';
 import { defaultCacheDirectory } from '../../artifacts/directories.ts';
+import { keyOf } from '../../artifacts/locked.ts';
 import { bundledSystems, codenameOf, isPackages } from '../../artifacts/package-names.ts';
 import { openPackages } from '../../artifacts/packages.ts';
 import { inMegabytes } from '../../artifacts/progress-text.ts';
 import { createStore } from '../../artifacts/store.ts';
-import type { Architecture, LockedArtefact } from '../../artifacts/types.ts';
+import type { Architecture, LockedArtifact } from '../../artifacts/types.ts';
 import { API_VERSION } from '../../base/api-version.ts';
 import { SlipwayError } from '../../base/errors.ts';
-import { artefactsOf } from '../../components/declare.ts';
+import { artifactsOf } from '../../components/declare.ts';
 import { packagesFor } from '../../components/packages.ts';
 import type { Cluster } from '../../config/cluster.ts';
 import { loadCluster } from '../../config/load.ts';
 import { osModule } from '../../facts/os/index.ts';
+import { setupOf } from '../../providers/index.ts';
 import { aptOptions, aptSources } from '../bundle/apt-sources.ts';
 import { askSystems, type HostSystem } from '../bundle/ask-systems.ts';
 import type { Handler } from './command.ts';
@@ -25,11 +28,13 @@ import { interruptible } from '../run/interrupt.ts';
 import type { Io } from '../io.ts';
 import { architectures, refuseUnreplaceable } from './options.ts';
 import { formatted } from '../result/formatted.ts';
-import { bundlePathOf, lockPathOf, storeFor } from '../../verbs/open/store.ts';
+import { sourceToolsFor } from '../../verbs/open/source-tools.ts';
+import { lockPathOf } from '../../artifacts/lock-file.ts';
+import { bundlePathOf, storeFor } from '../../verbs/open/store.ts';
 import { table } from '../style.ts';
 import { columnsOf } from '../writer.ts';
 
-/** Makes one file of everything that hosts of a cluster file need. */
+/** Creates one file with everything that the hosts of a cluster file need. */
 export const create: Handler = async ({ options }, io) => {
   const clusterFile = resolve(String(options['file']));
   const { cluster } = await loadCluster(String(options['file']));
@@ -40,10 +45,10 @@ export const create: Handler = async ({ options }, io) => {
     const systems = await systemsOf(cluster, { options, io, signal });
     const request = { cluster, clusterFile, io, signal, progress };
     try {
-      // The packages first: they are few, and what stands in their way is better heard of before a long fetch.
+      // Packages come first: there are few of them, and their errors should appear before a long download.
       const packages =
         options['packages'] === false ? [] : await packageParts(systems, { ...request, mirror: options['mirror'] as string | undefined });
-      const parts = [...(await artefactParts([...new Set(systems.map(({ arch }) => arch))], request)), ...packages];
+      const parts = [...(await artifactParts([...new Set(systems.map(({ arch }) => arch))], request)), ...packages];
       let archives = 0;
       await writeBundle({
         parts,
@@ -71,12 +76,12 @@ export const create: Handler = async ({ options }, io) => {
   return exitCodes.ok;
 };
 
-/** Reads every byte, and says what is there. */
+/** Verifies all checksums of a bundle and lists its contents. */
 export const verify: Handler = async ({ args, options }, io) => {
   const path = args[0]!;
   const progress = fetchProgress(io);
   const contents = await interruptible(io, (signal) =>
-    checkEveryByte(path, {
+    verifyBundleFile(path, {
       signal,
       onBytes: (done, total) => progress.say(`reading ${path}: ${inMegabytes(done)} of ${inMegabytes(total)} MB`),
     }),
@@ -108,12 +113,12 @@ export const verify: Handler = async ({ args, options }, io) => {
   return exitCodes.ok;
 };
 
-async function summary(path: string, artefacts: readonly LockedArtefact[]): Promise<string> {
-  const packages = artefacts.filter(isPackages);
-  const others = artefacts.filter((artefact) => !isPackages(artefact));
+async function summary(path: string, artifacts: readonly LockedArtifact[]): Promise<string> {
+  const packages = artifacts.filter(isPackages);
+  const others = artifacts.filter((artifact) => !isPackages(artifact));
   const list = (words: readonly string[]): string => [...new Set(words)].sort().join(', ');
   const systems = packages.length === 0 ? 'no packages' : `packages of ${list(packages.map(({ name }) => name.replace('packages-', '')))}`;
-  return `${path}: ${others.length} artifacts for ${list(others.map(({ arch }) => arch))}, ${systems}, ${inMegabytes((await stat(path)).size)} MB`;
+  return `${path}: ${others.length} artifacts for ${list(others.flatMap(({ arch }) => (arch === 'all' ? [] : arch)))}, ${systems}, ${inMegabytes((await stat(path)).size)} MB`;
 }
 
 function bundlePath(cluster: Cluster, { clusterFile, given }: { clusterFile: string; given: unknown }): string {
@@ -133,15 +138,15 @@ interface Asking {
   signal: AbortSignal;
 }
 
-/** A system whose packages are not in the bundle. */
+/** Stands for an operating system whose packages are not included in the bundle. */
 const NONE = '';
 
-/** Which systems the hosts have: by the options, else by asking them. */
+/** The hosts' operating systems and architectures: from the options, or else by querying the hosts. */
 async function systemsOf(cluster: Cluster, { options, io, signal }: Asking): Promise<HostSystem[]> {
   const named = ((options['system'] as string[] | undefined) ?? []).flatMap((text) => text.split(','));
   const archs = architectures(options['arch']);
-  const wantsPackages = options['packages'] !== false && packagesFor(cluster).length > 0;
-  // Before anything is fetched or anybody is asked.
+  const wantsPackages = options['packages'] !== false && packagesFor(setupOf(cluster)).length > 0;
+  // Validate the names before downloading anything or connecting to a host.
   if (wantsPackages) named.forEach(codenameOf);
   if (archs && !wantsPackages) return archs.map((arch) => ({ arch, system: NONE }));
   if (archs && named.length > 0) return archs.flatMap((arch) => named.map((system) => ({ arch, system })));
@@ -161,7 +166,7 @@ async function systemsOf(cluster: Cluster, { options, io, signal }: Asking): Pro
   return [...pairs.values()];
 }
 
-/** Systems are learnt from hosts: a processor that none of them has would be left out of the bundle. */
+/** Operating systems are detected from the hosts, so an architecture that no host has would silently be missing from the bundle. */
 function refuseUnknown(archs: readonly Architecture[], found: readonly HostSystem[]): void {
   const unknown = archs.filter((arch) => !found.some((host) => host.arch === arch));
   if (unknown.length === 0) return;
@@ -180,24 +185,33 @@ interface Making {
   progress: FetchProgress;
 }
 
-async function artefactParts(
+async function artifactParts(
   archs: readonly Architecture[],
   { cluster, clusterFile, io, signal, progress }: Making,
 ): Promise<BundlePart[]> {
-  // A cluster file that installs from a bundle says nothing about where the bundle comes from.
+  // A cluster file that installs from a bundle names no source for building that bundle, so use the default one.
   const artifacts =
     bundlePathOf(cluster) === undefined ? cluster.artifacts : { ...cluster.artifacts, source: 'auto' as const, overrides: {} };
-  const store = storeFor({ artifacts }, { clusterFile, env: io.env, secrets: io.secrets, onWarning: fetchWarning(io) });
-  const wanted = archs.flatMap((arch) => artefactsOf(cluster, arch));
-  const locked = await store.resolve(wanted, { onProgress: progress.onProgress, signal });
-  return locked.map((entry) => ({ store, locked: entry }));
+  const place = { clusterFile, env: io.env, secrets: io.secrets, onWarning: fetchWarning(io) };
+  const options = { onProgress: progress.onProgress, signal, lock: 'extend' as const };
+  const parts = new Map<string, BundlePart>();
+  const add = (part: BundlePart): void => void parts.set(keyOf(part.locked), part);
+
+  // Everything that rendering needs here is also needed in the air-gapped environment.
+  const tools = sourceToolsFor({ ...cluster, artifacts }, { ...place, ...options, onResolved: add });
+  for (const image of await renderAddonImages(cluster, tools)) for (const arch of archs) await fetchImage(image, arch, tools);
+
+  const store = storeFor({ artifacts }, place);
+  const wanted = archs.flatMap((arch) => artifactsOf(setupOf(cluster), arch));
+  for (const locked of await store.resolve(wanted, options)) add({ store, locked });
+  return [...parts.values()];
 }
 
 async function packageParts(
   systems: readonly HostSystem[],
   { cluster, clusterFile, io, signal, progress, mirror }: Making & { mirror: string | undefined },
 ): Promise<BundlePart[]> {
-  const tools = packagesFor(cluster);
+  const tools = packagesFor(setupOf(cluster));
   if (tools.length === 0) return [];
   const parts: BundlePart[] = [];
   const cacheDirectory = defaultCacheDirectory(io.env);
@@ -216,7 +230,7 @@ async function packageParts(
     });
     try {
       const store = createStore({ cacheDirectory, source: packages.source, lockPath: lockPathOf(clusterFile) });
-      const [locked] = await store.resolve([packages.artefact], { onProgress: progress.onProgress, signal });
+      const [locked] = await store.resolve([packages.artifact], { onProgress: progress.onProgress, signal });
       parts.push({ store, locked: locked! });
     } finally {
       await packages.close();

@@ -7,8 +7,8 @@ import { authorities } from '../../pki/types.ts';
 import { certificates, needsRenewal } from '../../verbs/certificates.ts';
 import { planRenewal, renew as renewCertificates } from '../../verbs/repair.ts';
 import { rotate, type Rotated } from '../../verbs/rotate.ts';
-import { requests as openRequests, takeSigned, useAuthority } from '../../verbs/signing.ts';
-import { lastWords } from '../io.ts';
+import { requests as openRequests, takeSigned, installCa } from '../../verbs/signing.ts';
+import { printClosingMessage } from '../io.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
 import { certificatesText } from '../result/certificates-text.ts';
 import { ending } from '../result/ending.ts';
@@ -21,7 +21,10 @@ import { columnsOf } from '../writer.ts';
 import type { Handler } from './command.ts';
 import { globalOptions, wholeNumber } from './options.ts';
 
-/** Every certificate as its host has it. Exits with 2 when one of the cluster's ends soon, or is not there; else with 4 when a host could not be read. */
+/**
+ * Lists the certificates on the hosts. Exits with 2 if a cluster certificate expires soon or is missing, otherwise with 4 if a host could
+ * not be read.
+ */
 export const status: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const soon = wholeNumber(given['within'], '--within');
@@ -34,10 +37,10 @@ export const status: Handler = async ({ options: given }, io) => {
   });
 };
 
-/** Issues certificates anew, all or those that are named, and brings back a cluster whose certificates have ended. */
+/** Reissues all certificates or the named ones. Also recovers a cluster whose certificates have expired. */
 export const renew: Handler = async ({ args: names, options: given }, io) => {
   const options = globalOptions(given);
-  return withSession('certs renew', { options, io }, async (session) => {
+  return withSession('certs renew', { options, io, looking: given['plan'] === true ? 'only' : undefined }, async (session) => {
     if (given['plan'] === true) {
       const planned = await planRenewal(session, { ...options, names });
       await session.settleDisplay();
@@ -49,12 +52,12 @@ export const renew: Handler = async ({ args: names, options: given }, io) => {
   });
 };
 
-/** Replaces authorities. */
+/** Rotates CAs. */
 export const rotateCa = rotating('certs rotate-ca', authorities);
-/** Replaces the key that signs tokens of service accounts, and the one that Secrets are encrypted with. */
+/** Rotates the service account signing key and the key that encrypts Secrets. */
 export const rotateKeys = rotating('secrets rotate', rotatedSecrets);
 
-/** Has an authority that somebody else has made sign. */
+/** Switches to a CA that the user supplies. */
 export const useCa: Handler = async ({ args: [name], options: given }, io) => {
   const options = globalOptions(given);
   const authority = authorities.find((each) => each === name);
@@ -69,7 +72,7 @@ export const useCa: Handler = async ({ args: [name], options: given }, io) => {
     });
   const files = { certificate: (await read('cert'))!, key: await read('key'), chain: await read('chain') };
   return withSession('certs use-ca', { options, io }, async (session) => {
-    const { ca, rotated } = await useAuthority(session, { name: authority, files, confirm: confirmPlan(session, { options, io }) });
+    const { ca, rotated } = await installCa(session, { name: authority, files, confirm: confirmPlan(session, { options, io }) });
     if (rotated === undefined)
       return ending(session, { finish: { kind: 'unchanged' }, options, io }, () => `${ca} signs for the ${authority} CA.`);
     const { finish, waitsFor, refused } = rotated;
@@ -79,14 +82,14 @@ export const useCa: Handler = async ({ args: [name], options: given }, io) => {
   });
 };
 
-/** Writes what must be signed elsewhere as files, one for each certificate. */
+/** Writes a CSR file for each certificate that must be signed externally. */
 export const requests: Handler = async ({ args: names, options: given }, io) => {
   const options = globalOptions(given);
   return withSession('certs requests', { options, io }, async (session) => {
     const open = await openRequests(session, names);
     await session.settleDisplay();
     if (open.size === 0) {
-      lastWords(io, 'Nothing to sign: no certificate is missing or about to expire.\n');
+      printClosingMessage(io, 'Nothing to sign: no certificate is missing or about to expire.\n');
       return exitCodes.ok;
     }
     const directory = (given['out'] as string | undefined) ?? `${session.cluster.name}-requests`;
@@ -101,19 +104,22 @@ export const requests: Handler = async ({ args: names, options: given }, io) => 
         cause,
       });
     }
-    lastWords(io, `Written to ${directory}: ${count(open.size, 'request')}. When they are signed: slipway certs import FILE...\n`);
+    printClosingMessage(
+      io,
+      `Written to ${directory}: ${count(open.size, 'request')}. When they are signed: slipway certs import FILE...\n`,
+    );
     return exitCodes.ok;
   });
 };
 
-/** Takes what was signed elsewhere. */
+/** Imports externally signed certificates. */
 export const importSigned: Handler = async ({ args, options: given }, io) => {
   const files = new Map(await Promise.all(args.map(async (file) => [file, await textOf(file)] as const)));
   return withSession('certs import', { options: globalOptions(given), io }, async (session) => {
     const { taken, left, next } = await takeSigned(session, files);
     await session.settleDisplay();
     const missing = left.length > 0 ? `Not signed yet: ${list(left)}.` : `The hosts get them with: ${next}`;
-    lastWords(io, `Taken: ${count(taken.length, 'certificate')}. ${missing}\n`);
+    printClosingMessage(io, `Taken: ${count(taken.length, 'certificate')}. ${missing}\n`);
     return exitCodes.ok;
   });
 };
@@ -139,7 +145,7 @@ const firstOf = (waitsFor: NonNullable<Rotated['waitsFor']>, took: string): stri
 const newKubeconfigs = (refused: readonly string[]): string[] =>
   refused.length > 0 ? [`New kubeconfigs for ${list(refused)}: slipway kubeconfig, for other people with --user NAME --role ROLE`] : [];
 
-const leftAlone = (names: readonly string[]): string[] =>
+const skippedText = (names: readonly string[]): string[] =>
   names.length > 0
     ? [
         `Skipped, because you supplied it: ${list(names)}. Replace it with slipway certs use-ca, or with slipway certs rotate-ca ${names.join(' ')}`,
@@ -175,7 +181,7 @@ function rotating(verb: string, among: readonly Rotatable[]): Handler {
           ...(resumed.length > 0
             ? [`Resumed an earlier rotation, and did not create another new ${list(resumed.map(rotatableName))}.`]
             : []),
-          ...leftAlone(spared.map(rotatableName)),
+          ...skippedText(spared.map(rotatableName)),
           ...newKubeconfigs(refused),
           ...(acceptedUntil === undefined
             ? []

@@ -1,16 +1,16 @@
 import type { Io } from '../io.ts';
 import type { DocumentKind } from '../result/documents.ts';
 
-/** A command as a value: help, completion and documentation are made from it. */
+/** Describes a command. Help, shell completion and documentation are generated from it. */
 export interface CommandSpec {
-  /** With sub-commands separated by a blank: `lab up`. */
+  /** Subcommands are separated by a space: `lab up`. */
   name: string;
-  /** Positional arguments as commander writes them: `[file]`, `<host...>`. */
+  /** Positional arguments in commander syntax: `[file]`, `<host...>`. */
   arguments?: string;
   summary: string;
   /** Works on a cluster file: gets the options that all such commands share. */
   cluster?: boolean;
-  /** What it prints with -o json or -o yaml; without any, there is no -o. */
+  /** The document kinds that it prints with -o json or -o yaml. Without any, the command has no -o option. */
   documents?: readonly DocumentKind[];
   options?: readonly OptionSpec[];
   examples?: readonly string[];
@@ -19,7 +19,7 @@ export interface CommandSpec {
 }
 
 export interface OptionSpec {
-  /** As commander writes them: `--hosts <count>`. */
+  /** In commander syntax: `--hosts <count>`. */
   flags: string;
   description: string;
   default?: string | boolean;
@@ -33,7 +33,7 @@ export const longFlag = ({ flags }: OptionSpec): string => /--[\w-]+/.exec(flags
 /** Returns the exit code. `options` holds what the command line gave, by camel-case name. */
 export type Handler = (call: { args: readonly string[]; options: Record<string, unknown> }, io: Io) => Promise<number>;
 
-/** Of every command that prints a document. */
+/** The -o option of every command that prints a document. */
 const output: OptionSpec = {
   flags: '-o, --output <format>',
   description: 'output format',
@@ -51,7 +51,7 @@ const clusterOptions: readonly OptionSpec[] = [
   { flags: '--no-color', description: 'disable colored output' },
 ];
 
-/** All options of a command, its own ones first: one of them may take the place of a shared one. */
+/** All options of a command, its own first. An option of its own overrides a shared one with the same long flag. */
 export function optionsOf({ options = [], documents, cluster }: CommandSpec): readonly OptionSpec[] {
   const shared = [...(documents ? [output] : []), ...(cluster ? clusterOptions : [])];
   return [...options, ...shared.filter((option) => !options.some((own) => longFlag(own) === longFlag(option)))];

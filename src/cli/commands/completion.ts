@@ -3,7 +3,10 @@ import { exitCodes } from '../result/exit-code.ts';
 import { document } from '../writer.ts';
 import type { Handler } from './command.ts';
 
-/** What a shell reads once: it asks `slipway completion words -- WORD...` whenever somebody presses Tab, and takes files where that says nothing. */
+/**
+ * The completion script for each shell. On Tab it runs `slipway completion words -- WORD...`, and completes file names if that prints
+ * nothing.
+ */
 export const scripts: Readonly<Record<string, string>> = {
   bash: `_slipway() {
   local IFS=$'\\n'

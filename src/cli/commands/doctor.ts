@@ -6,9 +6,9 @@ import { bytesOf, tarStream, type TarEntry } from '../../artifacts/tar.ts';
 import { size } from '../../base/words.ts';
 import { writePrivateFile } from '../../pki/private-files.ts';
 import { examine, type Files } from '../../verbs/doctor.ts';
-import { lockPathOf } from '../../verbs/open/store.ts';
+import { lockPathOf } from '../../artifacts/lock-file.ts';
 import { exitCodes } from '../result/exit-code.ts';
-import { handedOn, jsonLine } from '../result/formatted.ts';
+import { redactedFile, jsonLine } from '../result/formatted.ts';
 import { eachEntry, logDirectory, runLogsOf } from '../run/log-file.ts';
 import { withSession } from '../run/session.ts';
 import { errorText } from '../result/error-text.ts';
@@ -18,15 +18,18 @@ import type { Io } from '../io.ts';
 import type { Handler } from './command.ts';
 import { globalOptions, refuseUnreplaceable } from './options.ts';
 
-/** How many runs with this cluster go along, the last ones; and as many that only looked. */
+/** How many of this cluster's latest run logs are included, counted separately for read-only runs and for others. */
 const RUNS = 5;
 
 /** A file of the archive, without secrets. */
 type Packed = [path: string, text: string];
 
-/** One file for somebody who helps: what the hosts, the cluster file and the last runs tell, without any secret. It is written while hosts answer: a thousand tell a gigabyte. */
+/**
+ * Writes a support archive with diagnostics from the hosts, the cluster file and the latest run logs, without secrets. The archive is
+ * streamed as the hosts respond, because a thousand hosts produce a gigabyte.
+ */
 export const doctor: Handler = async ({ options: given }, io) => {
-  // Of this command --output is the file.
+  // For this command, --output is the archive and not an output format.
   const options = globalOptions({ ...given, output: 'text' });
   return withSession('doctor', { options, io }, async (session) => {
     const { name } = session.cluster;
@@ -61,7 +64,7 @@ async function ownFiles(file: string): Promise<Record<string, string>> {
 }
 
 async function* handed(all: Iterable<Files> | AsyncIterable<Files>): AsyncGenerator<Packed> {
-  for await (const files of all) for (const [path, content] of Object.entries(files)) yield [path, handedOn(content)];
+  for await (const files of all) for (const [path, content] of Object.entries(files)) yield [path, redactedFile(content)];
 }
 
 async function* lastLogs(file: string, io: Io): AsyncGenerator<Packed> {

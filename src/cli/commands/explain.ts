@@ -11,7 +11,7 @@ import type { Handler } from './command.ts';
 /** Wider lines are hard to read. */
 const WIDEST = 100;
 
-/** A field of the cluster file, or the code of an error. */
+/** Explains a cluster file field or an error code. */
 export const explain: Handler = async ({ args: [what = ''], options }, io) => {
   if (options['schema'] === true) {
     io.stdout.write(document(jsonSchemaText()));

@@ -7,7 +7,7 @@ const limit: OptionSpec = {
 };
 const deleteData: OptionSpec = {
   flags: '--delete-data',
-  description: 'also delete Namespaces, volumes, claims, CRDs and custom resources that are no longer in spec.addons.manifests',
+  description: 'also delete Namespaces, volumes, claims, CRDs and custom resources that are no longer in any add-on',
   default: false,
 };
 const acceptOutage: OptionSpec = {
@@ -23,7 +23,7 @@ const skipUnreachable: OptionSpec = {
 const yes: OptionSpec = { flags: '-y, --yes', description: 'skip the confirmation prompt', default: false };
 const skipCheck: OptionSpec = { flags: '--skip-check <check>', description: 'skip a preflight check', many: true };
 const skipping: readonly OptionSpec[] = [skipCheck, { flags: '--skip-phase <phase>', description: 'skip a phase', many: true }];
-/** Of every command that brings hosts to what the cluster file says. */
+/** The options of every command that changes hosts to match the cluster file. */
 const changing: readonly OptionSpec[] = [yes, ...skipping];
 const arch: readonly OptionSpec[] = [
   {
@@ -34,12 +34,12 @@ const arch: readonly OptionSpec[] = [
 ];
 const lab = [{ flags: '--name <name>', description: 'lab name', default: 'lab' }];
 
-/** How --help orders them: the first word of each command. */
+/** The sections of --help, in order, with the first word of each command. */
 export const sections: Readonly<Record<string, readonly string[]>> = {
   'Create a cluster:': ['install', 'init', 'validate', 'plan', 'apply'],
   'Operate a cluster:': [
     ...['status', 'verify', 'repair', 'join', 'remove', 'upgrade'],
-    ...['kubeconfig', 'users', 'certs', 'secrets', 'backup', 'restore', 'state', 'reset'],
+    ...['addons', 'kubeconfig', 'users', 'certs', 'secrets', 'backup', 'restore', 'state', 'reset'],
   ],
   'Artifacts and bundles:': ['artifacts', 'bundle'],
   'Other commands:': ['lab', 'explain', 'logs', 'doctor', 'completion', 'version'],
@@ -159,7 +159,7 @@ export const commands: readonly CommandSpec[] = [
         description: 'nodes to upgrade at once, such as 3 or 20%; default: spec.rollout.maxUnavailable',
       },
       { flags: '--keep <count>', description: 'number of previous versions of each binary and image to keep on the hosts', default: '1' },
-      // Pods that were to take their place may be on a node that has just died: Kubernetes gives them up after 350 s.
+      // Replacements for evicted pods may be on a node that has just failed, and Kubernetes evicts those only after 350 s.
       { flags: '--drain-timeout <seconds>', description: 'time limit for draining a node', default: '420' },
       {
         flags: '--force',
@@ -470,6 +470,14 @@ export const commands: readonly CommandSpec[] = [
       'slipway kubeconfig --out anna.yaml --user anna --group developers --expires 30d',
     ],
     load: async () => (await import('./kubeconfig.ts')).kubeconfig,
+  },
+  {
+    name: 'addons list',
+    summary: 'list the add-ons and their health',
+    cluster: true,
+    documents: ['AddonList'],
+    examples: ['slipway addons list', 'slipway addons list -o json'],
+    load: async () => (await import('./addons.ts')).list,
   },
   {
     name: 'users list',

@@ -3,10 +3,10 @@ import type { Handler } from './command.ts';
 import { runInit, type Next } from '../init/init.ts';
 import { wholeNumber } from './options.ts';
 
-/** The wizard; goes on with plan or apply when the person wants that. */
+/** Runs the setup wizard, then plan or apply if the user chooses to. */
 export const init: Handler = (call, io) => initThen(call, io, { later: { output: 'text' } });
 
-/** The same; `later` are the options of that plan or apply. */
+/** Like `init`. `later` holds the options for the plan or apply that follows. */
 export async function initThen(
   { args, options: given }: Parameters<Handler>[0],
   io: Io,

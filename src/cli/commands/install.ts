@@ -3,7 +3,7 @@ import type { Io } from '../io.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import type { Handler } from './command.ts';
 
-/** Asks for the cluster where there is no file of it yet, and installs it. */
+/** Runs the setup wizard if there is no cluster file yet, then installs the cluster. */
 export const install: Handler = async ({ options }, io) => {
   const file = String(options['file']);
   const asks = io.interactive && options['input'] !== false && options['yes'] !== true;
@@ -12,7 +12,7 @@ export const install: Handler = async ({ options }, io) => {
   return (await import('./apply.ts')).apply({ args: [], options }, io);
 };
 
-/** What `slipway` alone means to a person: where they stand, and how to go on from there. */
+/** Handles `slipway` without arguments in a terminal: starts the wizard, or shows the cluster's status and the usual next commands. */
 export async function start(run: (argv: readonly string[]) => Promise<number>, io: Io): Promise<number> {
   if (!existsSync('cluster.yaml')) {
     io.stderr.write('There is no cluster.yaml here. These questions make one.\nCtrl-C leaves; slipway --help lists all commands.\n\n');

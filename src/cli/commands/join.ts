@@ -3,14 +3,14 @@ import type { HostInput } from '../../config/edit.ts';
 import { readClusterFile } from '../../config/load.ts';
 import { parseCluster } from '../../config/parse.ts';
 import { join as joinHosts, withHost } from '../../verbs/join.ts';
-import { hostsTold, knownHosts } from '../../verbs/open/limit.ts';
+import { hostsFromArguments, knownHosts } from '../../verbs/open/limit.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
 import { ending } from '../result/ending.ts';
 import { withSession } from '../run/session.ts';
 import type { Handler } from './command.ts';
 import { globalOptions } from './options.ts';
 
-/** Adds hosts to a running cluster through one control plane, whatever the state of all other hosts. */
+/** Adds hosts to a running cluster through one control plane host, regardless of the state of the other hosts. */
 export const join: Handler = async ({ args, options: given }, io) => {
   const shared = globalOptions(given);
   const { file } = shared;
@@ -21,7 +21,7 @@ export const join: Handler = async ({ args, options: given }, io) => {
   const edit = after === before ? undefined : withNew;
   const loaded = parseCluster(after, file);
   const told = described ? [described.name ?? described.address] : args;
-  const names = hostsTold(await knownHosts(loaded.cluster, { file, given: told }), told);
+  const names = hostsFromArguments(await knownHosts(loaded.cluster, { file, given: told }), told);
   if (names.length === 0)
     throw usage('which hosts?', 'slipway join w-7 w-8, or slipway join --address ADDRESS for one that is not in the cluster file');
   const options = { ...shared, limit: told };
@@ -35,7 +35,7 @@ export const join: Handler = async ({ args, options: given }, io) => {
   });
 };
 
-/** The host that the options describe; undefined: those that are named are in the file. Throws OPTION_INVALID (usage). */
+/** The new host that the options describe; undefined if the named hosts are already in the cluster file. Throws OPTION_INVALID (usage). */
 function newHost(args: readonly string[], given: Readonly<Record<string, unknown>>): HostInput | undefined {
   const [address, name, roles] = [given['address'], given['name'], given['role']] as [string?, string?, string[]?];
   const privateAddress = given['privateAddress'] as string | undefined;

@@ -6,7 +6,7 @@ type Given = Readonly<Record<string, unknown>>;
 
 const HOURS_PER_DAY = 24;
 
-/** The access that the options ask for; undefined: the operator's own. Throws OPTION_INVALID (usage). */
+/** The access that the options request; undefined for the operator's own admin access. Throws OPTION_INVALID (usage). */
 export function accessOption(given: Given): Access | undefined {
   const { user, role, namespace, group = [] } = given as Partial<Pick<Access, 'user' | 'role' | 'namespace'>> & { group?: string[] };
   const groups = [...new Set(group)];

@@ -18,7 +18,7 @@ import {
 import { targetsOf } from '../../verbs/open/targets.ts';
 import { adminCredential, userCredential } from '../../verbs/users/credential.ts';
 import { openRbac } from '../../verbs/users/rbac.ts';
-import { lastWords, type Io } from '../io.ts';
+import { printClosingMessage, type Io } from '../io.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { nextCommand } from '../result/next-command.ts';
 import { rightsText } from '../result/users-text.ts';
@@ -34,7 +34,7 @@ export const kubeconfig: Handler = async ({ options: given }, io) => {
   const [access, validDays, server] = [accessOption(given), expiresOption(given), serverOption(given)];
   const user = access?.user ?? DEFAULT_USER;
   const [file, ...behind] = filesOf(given, io);
-  // Standard error is what CI systems keep and show: no place for a key.
+  // With --events -, other output goes to stderr, which CI systems store and display. A private key must not end up there.
   if (file === undefined && given['events'] === '-')
     throw new SlipwayError('--events - and the kubeconfig both use standard output', {
       code: 'OUTPUT_CONFLICT',
@@ -63,7 +63,7 @@ export const kubeconfig: Handler = async ({ options: given }, io) => {
       namespace: access?.namespace,
       certificate: credential.certificatePem,
       key: credential.keyPem,
-      authority: await state.authorityCertificate('kubernetes'),
+      authority: await state.caCertificate('kubernetes'),
     });
     for (const other of behind) refuseTakenNames(await readFile(other, 'utf8').catch(() => ''), text, other);
     const merged = before === undefined ? text : mergeKubeconfig(before, text, file!);
@@ -78,7 +78,7 @@ export const kubeconfig: Handler = async ({ options: given }, io) => {
         ? `To revoke it: ${nextCommand(['users', 'revoke', user], options)}`
         : 'It cannot be revoked. For other people, use --user NAME --role ROLE.',
     ];
-    lastWords(io, `${lines.join('\n')}\n`);
+    printClosingMessage(io, `${lines.join('\n')}\n`);
     return exitCodes.ok;
   });
 };
@@ -90,7 +90,7 @@ async function serversOf(cluster: Cluster, server: URL | undefined): Promise<Kub
   return endpoint === 'node-local' ? apiServers(cluster) : [{ name: 'api', url: `https://${endpoint.host}:${endpoint.port}` }];
 }
 
-/** A host's `address` is for SSH: it may be an alias of ssh_config, or the near end of a forwarded port, and kubectl knows of neither. */
+/** A host's `address` is for SSH. It may be an ssh_config alias or the local end of a forwarded port, and kubectl can use neither. */
 async function apiServers(cluster: Cluster): Promise<KubeconfigServer[]> {
   const hosts = controlPlanes(cluster);
   const targets = await targetsOf({ ...cluster, hosts });
@@ -106,7 +106,10 @@ function isLoopback(address: string): boolean {
   return isIPv4(address) ? rangeOf(address) === 'loopback' : ['localhost', '::1'].includes(address);
 }
 
-/** The first is written; none: standard output. With --merge all that kubectl reads: an entry of the first hides those of its name in the others. */
+/**
+ * The kubeconfig files. The first one is written; an empty list means stdout. With --merge these are all the files that kubectl reads,
+ * because an entry in the first hides entries of the same name in the others.
+ */
 function filesOf(given: Readonly<Record<string, unknown>>, { env }: Io): string[] {
   if (given['out'] !== undefined) return [given['out'] as string];
   if (given['merge'] !== true) return [];
@@ -116,7 +119,7 @@ function filesOf(given: Readonly<Record<string, unknown>>, { env }: Io): string[
 
 async function textOf(file: string): Promise<string | undefined> {
   try {
-    // Root can put a file in the place of /dev/null, and a pipe may never end.
+    // Root could replace /dev/null with a regular file, and reading a pipe may block forever.
     if (!(await stat(file)).isFile()) throw new Error('it is not a regular file');
     return await readFile(file, 'utf8');
   } catch (error) {
@@ -125,7 +128,7 @@ async function textOf(file: string): Promise<string | undefined> {
   }
 }
 
-/** Only its owner may read it. What was there before stays beside it. */
+/** Writes the file, readable only by its owner. The previous contents are kept in FILE.before. */
 async function write(file: string, text: string, before: string | undefined): Promise<void> {
   try {
     await mkdir(dirname(file), { recursive: true, mode: 0o700 });

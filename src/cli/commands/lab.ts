@@ -15,7 +15,7 @@ const load = () => import('../../lab/index.ts');
 
 export const up: Handler = async ({ options }, io) => {
   const { kindOf, labUp } = await load();
-  refuseBesideFrom(options);
+  refuseHostOptionsWithFrom(options);
   const lab = await labUp({
     name: String(options['name']),
     ...(options['hosts'] === undefined ? {} : { hosts: wholeNumber(options['hosts'], '--hosts') }),
@@ -37,7 +37,7 @@ export const up: Handler = async ({ options }, io) => {
   return exitCodes.ok;
 };
 
-const OF_HOSTS = {
+const HOST_OPTIONS = {
   hosts: '--hosts',
   controlPlanes: '--control-planes',
   vm: '--vm',
@@ -48,10 +48,10 @@ const OF_HOSTS = {
   sudoPassword: '--sudo-password',
 };
 
-/** Throws OPTION_INVALID (usage): what the hosts of a snapshot are was decided when they were made. */
-function refuseBesideFrom(options: Readonly<Record<string, unknown>>): void {
+/** Throws OPTION_INVALID (usage) if host options are combined with --from: a snapshot's hosts were configured when they were created. */
+function refuseHostOptionsWithFrom(options: Readonly<Record<string, unknown>>): void {
   if (options['from'] === undefined) return;
-  const beside = Object.entries(OF_HOSTS).filter(([name]) => options[name] !== undefined && options[name] !== false);
+  const beside = Object.entries(HOST_OPTIONS).filter(([name]) => options[name] !== undefined && options[name] !== false);
   if (beside.length === 0) return;
   throw new SlipwayError(`--from restores hosts from a snapshot: ${list(beside.map(([, flag]) => flag))} cannot be combined with it`, {
     code: 'OPTION_INVALID',
@@ -60,7 +60,7 @@ function refuseBesideFrom(options: Readonly<Record<string, unknown>>): void {
   });
 }
 
-/** Not as an option's value, which everybody on the machine can see. */
+/** Read from the environment, because every user of the machine can see command-line arguments. */
 function sudoPassword({ secrets }: Io): string {
   const password = secrets['SLIPWAY_SUDO_PASSWORD'];
   if (password) return password;
@@ -159,7 +159,7 @@ export const exec: Handler = async ({ args, options }, io) => {
   const { exitCode } = await labExec({
     name: String(options['name']),
     command: args.join(' '),
-    // As it is: whoever reads a key on a lab host wants to see it.
+    // Not redacted: a user who prints a key on a lab host wants to see it.
     onLine: (line) => void io.stdout.write(document(`${line}\n`)),
   });
   return exitCode;

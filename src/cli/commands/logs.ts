@@ -9,9 +9,9 @@ import {
   eachEntry,
   entriesOf,
   failureText,
-  isOfWholeRun,
+  isRunLevelEntry,
   logDirectory,
-  onlyLooked,
+  isReadOnlyRun,
   runLogs,
   verbOf,
   type Entry,
@@ -26,7 +26,7 @@ import { refuseUnwritable } from './options.ts';
 /** How many runs are listed. */
 const MOST = 20;
 
-/** The last runs of this machine, or one of them once more, as lines. */
+/** Lists the latest runs on this machine, or replays one of them as plain lines. */
 export const logs: Handler = async ({ args: [given], options }, io) => {
   const report = options['report'] as string | undefined;
   if (report !== undefined) await refuseReport(report);
@@ -36,7 +36,7 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
   const output = options['output'] as 'text';
   if (name === undefined) {
     const runs = await Promise.all(
-      files.slice(-MOST).map(async (file) => runOf(file, await entriesOf(join(directory, file), isOfWholeRun))),
+      files.slice(-MOST).map(async (file) => runOf(file, await entriesOf(join(directory, file), isRunLevelEntry))),
     );
     const rows = runs.map(({ run, began, cluster = '-', verb, result }) => [
       run,
@@ -49,7 +49,8 @@ export const logs: Handler = async ({ args: [given], options }, io) => {
     io.stdout.write(formatted(output, { data: { apiVersion: API_VERSION, kind: 'RunList', directory, runs }, text }));
     return exitCodes.ok;
   }
-  const file = name === 'last' ? (files.findLast((one) => !onlyLooked(one)) ?? files.at(-1)) : files.findLast((one) => one.includes(name));
+  const file =
+    name === 'last' ? (files.findLast((one) => !isReadOnlyRun(one)) ?? files.at(-1)) : files.findLast((one) => one.includes(name));
   if (file === undefined) {
     throw new SlipwayError(`there is no log of a run ${name} in ${directory}`, {
       code: 'LOG_UNKNOWN',
@@ -100,7 +101,7 @@ function runOf(file: string, entries: readonly Entry[]): Run {
   return { run, cluster, began: entries[0]?.time ?? '', verb: verbOf(file), result };
 }
 
-/** `-`: it is still at work, or was killed. */
+/** Returns `-` for a run that is still in progress or was killed. */
 function resultOf(entries: readonly Entry[]): string {
   if (entries.some(({ code }) => code === 'error')) return 'failed';
   const finished = entries.findLast((entry) => entry.code === 'run.finished');

@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import type { Architecture } from '../../artifacts/types.ts';
 import { codeOf, messageOf, SlipwayError } from '../../base/errors.ts';
 import { exists } from '../../base/files.ts';
-import { tryTakingName, tryWriting } from '../../base/writable.ts';
+import { tryReplacingNoFollow, tryWriting } from '../../base/writable.ts';
 
 /** The shared options of cluster commands, as typed values. */
 export interface GlobalOptions {
@@ -16,9 +16,9 @@ export interface GlobalOptions {
   verbose: boolean;
   skipCheck: readonly string[];
   skipPhase: readonly string[];
-  /** As written; empty: all hosts. See limitTo. */
+  /** As given on the command line; empty means all hosts. See limitTo. */
   limit: readonly string[];
-  /** Hosts that cannot be reached are left out. */
+  /** Skip hosts that cannot be reached. */
   skipUnreachable: boolean;
   /** See Context.outageAccepted. */
   acceptOutage: boolean;
@@ -37,18 +37,18 @@ export function wholeNumber(value: unknown, flag: string): number {
   });
 }
 
-/** Before work begins whose result is written into a file, a device or a pipe. Throws OUTPUT_UNWRITABLE (usage). */
+/** Checks that an output file, device or pipe is writable before the work starts. Throws OUTPUT_UNWRITABLE (usage). */
 export async function refuseUnwritable(path: string, flag: string): Promise<void> {
   const there = await exists(path);
-  // With the slash a file does not pass for a directory.
+  // The trailing slash makes the check fail if the parent is not a directory.
   await (there ? tryWriting(path) : access(`${dirname(path)}/`, constants.W_OK)).catch((cause: unknown) => {
     throw unwritable(path, { flag, cause, ...(!there && { directory: dirname(path) }) });
   });
 }
 
-/** Before work begins whose result is a new file that takes this name. Throws OUTPUT_UNWRITABLE (usage). */
+/** Checks that a new file can be created at this path, or replace it, before the work starts. Throws OUTPUT_UNWRITABLE (usage). */
 export async function refuseUnreplaceable(path: string, flag: string): Promise<void> {
-  await tryTakingName(path).catch((cause: unknown) => {
+  await tryReplacingNoFollow(path).catch((cause: unknown) => {
     throw unwritable(path, { flag, cause, ...(codeOf(cause) === 'ENOENT' && { directory: dirname(path) }) });
   });
 }

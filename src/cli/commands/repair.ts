@@ -5,7 +5,7 @@ import { withSession } from '../run/session.ts';
 import type { Handler } from './command.ts';
 import { globalOptions } from './options.ts';
 
-/** Mends what somebody changed on the hosts, and nothing else. */
+/** Reverts configuration drift on the hosts, and changes nothing else. */
 export const repair: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   return withSession('repair', { options, io }, async (session) => {

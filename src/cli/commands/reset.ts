@@ -9,7 +9,7 @@ import { painter } from '../style.ts';
 import type { Handler } from './command.ts';
 import { clusterIdOption, globalOptions, type GlobalOptions } from './options.ts';
 
-/** Gives the hosts back as they were found, after the cluster's name was typed. */
+/** Restores the hosts to their original state, after the user confirms with the cluster name. */
 export const reset: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const name = given['confirm'] as string | undefined;

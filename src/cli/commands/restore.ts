@@ -5,11 +5,11 @@ import { age, size } from '../../base/words.ts';
 import { DATA } from '../../components/etcd.ts';
 import { isEtcdMember } from '../../components/topology.ts';
 import type { Cluster, Host } from '../../config/cluster.ts';
-import { begunWith } from '../../phases/restore-backup.ts';
+import { unfinishedRestoreFrom } from '../../phases/restore-backup.ts';
 import { openLocalSnapshot, snapshotBeforeUpgrade } from '../../verbs/host-snapshots.ts';
 import { readNodeNames } from '../../verbs/node-names.ts';
 import {
-  bringBackFiles,
+  restoreLocalFiles,
   discard,
   refuseOtherFile,
   restore as restoreFrom,
@@ -33,11 +33,14 @@ import { globalOptions, type GlobalOptions } from './options.ts';
 interface Call {
   options: GlobalOptions;
   io: Io;
-  /** What `--confirm` said. */
+  /** The value of `--confirm`. */
   name: string | undefined;
 }
 
-/** Brings etcd back, from a backup, from a local snapshot, from what an upgrade has saved or from the one member that is left of it, after the cluster's name was typed. */
+/**
+ * Restores etcd from a backup, a local snapshot, the snapshot saved by an upgrade, or a surviving member, after the user confirms with the
+ * cluster name.
+ */
 export const restore: Handler = async ({ args: [file], options: given }, io) => {
   const call: Call = { options: globalOptions(given), io, name: given['confirm'] as string | undefined };
   const member = given['fromMember'] as string | undefined;
@@ -70,9 +73,9 @@ async function fromBackup(backup: Backup, call: Call): Promise<number> {
   const { cluster } = backup.manifest;
   refuseWrongName(cluster, name);
   await refuseOtherFile(options, backup);
-  const written = await bringBackFiles(options.file, backup, askStatePassphrase(call));
+  const written = await restoreLocalFiles(options.file, backup, askStatePassphrase(call));
   if (written.length > 0) io.stderr.write(`From the backup: ${written.join(', ')}\n`);
-  // A backup from the middle of an upgrade has the cluster file of before, and any may have an edit that apply refused.
+  // Check again: a backup taken during an upgrade has the old cluster file, and any backup may contain an edit that apply refused.
   await refuseOtherFile(options, backup);
   return withSession('restore', { options, io }, (session) => fromSnapshot(session, { snapshot: snapshotIn(backup), call }));
 }
@@ -93,7 +96,7 @@ async function fromSnapshot(session: CommandSession, { snapshot, call }: { snaps
   const { name } = session.cluster;
   refuseWrongName(name, call.name);
   const confirm: Confirm = (proposal) => {
-    const warning = begunWith(proposal.context, snapshot)
+    const warning = unfinishedRestoreFrom(proposal.context, snapshot)
       ? `${name} has the data of this backup already, and keeps the changes made since it was restored.`
       : `All changes to ${name} since ${snapshot.taken} will be lost.`;
     return confirming(session, call, warning)(proposal);
@@ -106,12 +109,12 @@ async function fromSnapshot(session: CommandSession, { snapshot, call }: { snaps
   });
   const { pending = 0, ...finish } = await restoreSnapshot(session, { snapshot, confirm, confirmRest });
   return ending(session, { finish, options, io, ...(pending > 0 && { pending }) }, (took) =>
-    done(took, asItWas(session.cluster, snapshot)),
+    done(took, restoredMessage(session.cluster, snapshot)),
   );
 }
 
 /** The closing message of a restore from a snapshot. */
-const asItWas = ({ name, addons }: Cluster, { taken }: Pick<Snapshot, 'taken'>): string[] => [
+const restoredMessage = ({ name, addons }: Cluster, { taken }: Pick<Snapshot, 'taken'>): string[] => [
   `${name} is restored to its state at ${taken}, and is healthy.`,
   ...(addons.manifests.length > 0
     ? ['Objects from spec.addons.manifests were restored too: slipway apply updates them, and prunes those since removed from the files.']

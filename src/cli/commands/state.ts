@@ -6,7 +6,7 @@ import { readInventory } from '../../pki/state-files.ts';
 import { decryptState, encryptState } from '../../verbs/open/state.ts';
 import { pullState, type Pulled } from '../../verbs/pull-state.ts';
 import { pushState } from '../../verbs/state-copies.ts';
-import { lastWords } from '../io.ts';
+import { printClosingMessage } from '../io.ts';
 import { askKeys, askPassphrase, askStatePassphrase } from '../ask/backup-keys.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { withSession } from '../run/session.ts';
@@ -14,14 +14,17 @@ import { seconds } from '../style.ts';
 import type { Handler } from './command.ts';
 import { globalOptions } from './options.ts';
 
-/** Leaves a copy of what this machine keeps of the cluster on its control planes: for the recipients of scheduled backups, else behind a passphrase. */
+/**
+ * Stores a copy of the state directory on the control plane hosts. It is encrypted to the recipients of scheduled backups, or with a
+ * passphrase if there are none.
+ */
 export const push: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   return withSession('state push', { options, io }, async (session) => {
     const lock = session.cluster.backup ?? { passphrase: await askPassphrase('new', { options, io }) };
     const hosts = await pushState(session, lock);
     const ms = await session.end();
-    lastWords(
+    printClosingMessage(
       io,
       `Done in ${seconds(ms)}: ${list(hosts)} ${hosts.length === 1 ? 'has' : 'have'} a copy. On another machine: slipway state pull\n`,
     );
@@ -35,7 +38,7 @@ const outcomes: Readonly<Record<Pulled, string>> = {
   older: 'the copy is older than the state directory here: slipway state push updates it.',
 };
 
-/** Brings that copy to this machine. */
+/** Downloads the copy that `push` stored. */
 export const pull: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const identity = given['identity'] as string | undefined;
@@ -46,17 +49,17 @@ export const pull: Handler = async ({ options: given }, io) => {
       askStatePassphrase({ options, io }),
     );
     const ms = await session.end();
-    lastWords(io, `Done in ${seconds(ms)}: ${outcomes[pulled]}\n`);
+    printClosingMessage(io, `Done in ${seconds(ms)}: ${outcomes[pulled]}\n`);
     return exitCodes.ok;
   });
 };
 
-/** Encrypts the state directory on this machine. No host is asked. */
+/** Encrypts the state directory on this machine. Connects to no host. */
 export const encrypt: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const { directory, cluster } = await ownDirectory(options.file);
   const done = await encryptState(directory, { cluster, passphrase: (kind) => askPassphrase(kind, { options, io, of: 'state' }) });
-  lastWords(
+  printClosingMessage(
     io,
     done === 'there'
       ? `${directory} is encrypted already.\n`
@@ -65,12 +68,12 @@ export const encrypt: Handler = async ({ options: given }, io) => {
   return exitCodes.ok;
 };
 
-/** The inverse. */
+/** Decrypts the state directory on this machine. */
 export const decrypt: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const { directory, cluster } = await ownDirectory(options.file);
   const done = await decryptState(directory, { cluster, passphrase: () => askPassphrase('known', { options, io, of: 'state' }) });
-  lastWords(
+  printClosingMessage(
     io,
     done === 'there'
       ? `${directory} is not encrypted.\n`

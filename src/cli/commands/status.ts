@@ -15,7 +15,7 @@ export const status: Handler = async ({ options: given }, io) => {
     await session.settleDisplay();
     const showing = { paint: painter(io.color.stdout), columns: columnsOf(io.stdout) };
     io.stdout.write(formatted(options.output, { data: state.report, text: () => statusText(state, showing) }));
-    // Who watches the exit code alone must not take it for hosts without drift.
+    // A script that checks only the exit code must not conclude that there is no drift.
     if (state.comparison && state.problem) return exitCodes.refused;
     const drifted = state.comparison !== undefined && state.comparison.drift.length > 0;
     return drifted || (given['exitCode'] === true && !state.report.ok) ? exitCodes.pending : exitCodes.ok;

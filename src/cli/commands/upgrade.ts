@@ -4,10 +4,10 @@ import { setField } from '../../config/edit.ts';
 import { percentage } from '../../config/fields.ts';
 import { readClusterFile } from '../../config/load.ts';
 import { parseCluster } from '../../config/parse.ts';
-import { waysFrom } from '../../verbs/guards/versions.ts';
+import { upgradeTargets } from '../../checks/guards/versions.ts';
 import { planUpgrade, upgrade as upgradeCluster } from '../../verbs/upgrade.ts';
 import { confirmPlan } from '../ask/confirm-plan.ts';
-import { ending, inPart } from '../result/ending.ts';
+import { ending, partialRunMessage } from '../result/ending.ts';
 import { exitCodes } from '../result/exit-code.ts';
 import { nextCommand } from '../result/next-command.ts';
 import { printPlan } from '../result/plan-output.ts';
@@ -16,13 +16,13 @@ import { withSession, type SessionOptions } from '../run/session.ts';
 import type { Handler } from './command.ts';
 import { globalOptions, wholeNumber } from './options.ts';
 
-/** Takes a running cluster to another version of Kubernetes, or back to the one before. */
+/** Upgrades a running cluster to another Kubernetes version, or rolls it back to the previous one. */
 export const upgrade: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const before = await readClusterFile(options.file);
   const back = given['rollback'] === true;
-  const told = (given['to'] as string | undefined)?.replace(/^v/, '');
-  if (back && told !== undefined)
+  const requested = (given['to'] as string | undefined)?.replace(/^v/, '');
+  if (back && requested !== undefined)
     throw new SlipwayError('--rollback goes to the version before, and takes no --to', {
       code: 'OPTION_INVALID',
       category: 'usage',
@@ -35,7 +35,7 @@ export const upgrade: Handler = async ({ options: given }, io) => {
     keep: wholeNumber(given['keep'], '--keep'),
   };
   const rollout = rolloutOption(given['maxUnavailable'] as string | undefined);
-  const to = told ?? (await proposed({ options, io }, back ? 'back' : 'next'));
+  const to = requested ?? (await proposed({ options, io }, back ? 'back' : 'next'));
   const edit = (text: string): string => setField(text, ['spec', 'kubernetes', 'version'], to);
   const { cluster, ...parsed } = parseCluster(edit(before), options.file);
   const loaded = { ...parsed, cluster: { ...cluster, rollout: { ...cluster.rollout, ...rollout } } };
@@ -53,13 +53,13 @@ export const upgrade: Handler = async ({ options: given }, io) => {
       session,
       { finish, options, io },
       (took) =>
-        inPart(finish, took) ??
+        partialRunMessage(finish, took) ??
         (finish.kind === 'unchanged' ? `Nothing to change: the cluster runs ${to} (${took}).` : `Done in ${took}: the cluster runs ${to}.`),
     );
   });
 };
 
-/** For this run alone: the cluster file stays as it is. Throws OPTION_INVALID (usage). */
+/** Overrides maxUnavailable for this run without changing the cluster file. Throws OPTION_INVALID (usage). */
 function rolloutOption(nodes: string | undefined): Partial<Cluster['rollout']> {
   if (nodes === undefined) return {};
   if (percentage.safeParse(nodes).success) return { maxUnavailable: nodes };
@@ -71,20 +71,20 @@ function rolloutOption(nodes: string | undefined): Partial<Cluster['rollout']> {
   });
 }
 
-/** What runs decides where a cluster goes: its file may say what an upgrade did not come to. */
+/** Derives the target version from the running components: the cluster file may name a version that an upgrade never reached. */
 async function proposed({ options, io }: SessionOptions, where: 'next' | 'back'): Promise<string> {
   let version!: string;
   await withSession('upgrade', { options, io, looking: 'ahead' }, async (session) => {
     const { context } = await session.gather({ without: 'telling' });
     await session.settleDisplay();
-    version = versionAmong(waysFrom(context), where);
+    version = versionAmong(upgradeTargets(context), where);
     return exitCodes.ok;
   });
   return version;
 }
 
 /** Throws NOTHING_TO_UPGRADE, NOTHING_TO_ROLL_BACK (refused). */
-function versionAmong(ways: ReturnType<typeof waysFrom>, where: 'next' | 'back'): string {
+function versionAmong(ways: ReturnType<typeof upgradeTargets>, where: 'next' | 'back'): string {
   const found = ways[where];
   if (found !== undefined) return found;
   if (where === 'back')

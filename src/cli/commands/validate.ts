@@ -1,4 +1,4 @@
-import { clusterVersions } from '../../artifacts/catalogue.ts';
+import { clusterVersions } from '../../artifacts/catalog.ts';
 import { API_VERSION } from '../../base/api-version.ts';
 import { gatherErrors, SlipwayErrors, type Where } from '../../base/errors.ts';
 import { count } from '../../base/words.ts';
@@ -32,7 +32,7 @@ export const validate: Handler = async ({ options: given }, io) => {
   return exitCodes.ok;
 };
 
-/** Throws all that is wrong with the version and the manifests that a file names. */
+/** Throws all errors in the Kubernetes version and the manifests that the cluster file names. */
 async function refuseWhatIsNamed(loaded: Pick<LoadedCluster, 'cluster' | 'locate'>, file: string): Promise<void> {
   const version = async (): Promise<unknown> => clusterVersions(loaded.cluster, loaded.locate);
   const found = await Promise.allSettled([version(), readManifests(loaded)]);
@@ -42,7 +42,7 @@ async function refuseWhatIsNamed(loaded: Pick<LoadedCluster, 'cluster' | 'locate
   if (errors.length > 0) throw gatherErrors(errors, `${file} has ${errors.length} problems`);
 }
 
-/** Most files set no flags: then nothing of this is loaded, which is half of what the command takes. */
+/** Imports its modules lazily: most cluster files set no flags, and loading them takes half of the command's run time. */
 async function uncheckedFlags(question: Omit<FlagsQuestion, 'store'>, { env }: Io): Promise<Warning[]> {
   const { cluster } = question;
   if (Object.values(cluster.components).every(({ args }) => Object.keys(args).length === 0)) return [];
@@ -52,7 +52,7 @@ async function uncheckedFlags(question: Omit<FlagsQuestion, 'store'>, { env }: I
     import('../../artifacts/store.ts'),
     import('../../verbs/check-flags.ts'),
   ]);
-  // Without a lock and without a question to its source: only what is in the cache can say which flags it has.
+  // No lock file and no downloads: flags are checked only against binaries that are already in the cache.
   const store = createStore({ cacheDirectory: defaultCacheDirectory(env), source: sourceFor(cluster.artifacts, env) });
   return (await checkFlags({ ...question, store })).map((one) => ({
     code: 'FLAGS_UNCHECKED',

@@ -15,7 +15,7 @@ import { escaped } from '../writer.ts';
 import { unfinishedReport, verify as verifyCluster, type VerifyReport } from '../../verbs/verify.ts';
 import { junit, reportText } from '../result/verify-report.ts';
 
-/** Checks that the cluster really works, or with --network that the hosts reach each other: exit code 1 when a check fails. */
+/** Tests the cluster, or with --network the connectivity between hosts. Exits with 1 if a check fails. */
 export const verify: Handler = async ({ options: given }, io) => {
   const options = globalOptions(given);
   const file = given['report'] as string | undefined;
@@ -36,7 +36,7 @@ export const verify: Handler = async ({ options: given }, io) => {
   const keep = async (report: VerifyReport): Promise<void> => {
     if (file !== undefined) await writeFile(file, escaped(await formats[format!](report)));
   };
-  // What stays when this is killed, in place of the report of another day.
+  // Write a placeholder first, so that a killed run does not leave an older report in place.
   await keep(unfinishedReport(loaded.cluster, { message: 'it is still running, or was killed' }, began));
   return withSession('verify', { options, io, loaded }, async (session) => {
     if (network) {
@@ -52,7 +52,7 @@ export const verify: Handler = async ({ options: given }, io) => {
     return report.ok ? exitCodes.ok : exitCodes.failed;
   }).catch(async (error: unknown) => {
     const why = { message: messageOf(told(error)), evidence: errorText(told(error), painter(false)) };
-    // The first error is the one to tell.
+    // Report the original error, even if the report cannot be written.
     await keep(withoutSecrets(unfinishedReport(loaded.cluster, why, began))).catch(() => {});
     throw error;
   });

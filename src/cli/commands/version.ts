@@ -1,4 +1,4 @@
-import { componentVersions, kubernetesVersions, minorOf, newestPatches } from '../../artifacts/catalogue.ts';
+import { componentVersions, kubernetesVersions, minorOf, newestPatches } from '../../artifacts/catalog.ts';
 import { API_VERSION } from '../../base/api-version.ts';
 import { ownVersion } from '../../base/package-root.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../config/schema.ts';
@@ -7,7 +7,7 @@ import { exitCodes } from '../result/exit-code.ts';
 import { formatted } from '../result/formatted.ts';
 import type { Handler } from './command.ts';
 
-/** This program, and what it installs. */
+/** Prints the version of Slipway and the versions that it installs. */
 export const version: Handler = async ({ options }, io) => {
   const data = {
     apiVersion: API_VERSION,

@@ -1,10 +1,10 @@
 import type { Facts } from '../../facts/facts.ts';
-import type { Back, Person } from '../ask/person.ts';
+import type { Back, Prompter } from '../ask/prompter.ts';
 import type { HostEntry } from './hosts-input.ts';
 import type { InitOptions } from './options.ts';
 import type { Sharing } from './roles.ts';
 
-/** Where scheduled backups go, and the key that opens them. */
+/** The destination of scheduled backups, and the public key that they are encrypted to. */
 export interface BackupAnswer {
   /** A directory on the hosts, or `https://SERVER/BUCKET[/PREFIX]`. */
   to: string;
@@ -13,18 +13,18 @@ export interface BackupAnswer {
   credentialsFile?: string | undefined;
 }
 
-/** What a person decides. Empty texts mean: as ssh does it, as the hosts have it. */
+/** The wizard's answers. An empty string selects the default of ssh or of the hosts. */
 export interface Answers {
   hosts: readonly HostEntry[];
   name: string;
   user: string;
   identityFile: string;
   kubernetesVersion: string;
-  /** Their keys. */
+  /** The hosts, as `keyOf` identifies them. */
   controlPlanes: readonly string[];
-  /** Whether control planes take ordinary pods. */
+  /** Whether control plane nodes run workloads. */
   shared: Sharing;
-  /** The network of the nodes' own traffic. */
+  /** The network for traffic between nodes. */
   nodeNetwork: string;
   podCidr: string;
   serviceCidr: string;
@@ -33,40 +33,40 @@ export interface Answers {
   backup: BackupAnswer | false;
 }
 
-/** What is known when a question comes up. */
+/** The context in which a question is asked. */
 export interface Known {
   options: InitOptions;
   home: string;
-  /** The cluster file to be, absolute. */
+  /** The absolute path of the cluster file to be written. */
   file: string;
-  /** By key of the host. */
+  /** Indexed by `keyOf(host)`. */
   facts: ReadonlyMap<string, Facts>;
-  /** The user that each login succeeded with, by key of the host. */
+  /** The user that each login succeeded with, indexed by `keyOf(host)`. */
   logins?: ReadonlyMap<string, string | undefined>;
   /** Prints a line on standard error. */
   say(text: string): void;
-  /** The answers to the questions that stand before this one. */
+  /** The answers to the preceding questions. */
   answers: Answers;
-  /** Is told of hosts while they are typed. */
+  /** Called with the hosts entered so far, while the user types. */
   typed?: ((hosts: readonly HostEntry[]) => void) | undefined;
 }
 
-/** One thing to decide. What asks, shows, changes, keeps and proposes it goes by this. */
+/** One setting of the wizard. Prompts, the summary, saved answers and default values are all driven by this. */
 export interface Question<T> {
-  /** How the summary calls it. */
+  /** Its label in the summary. */
   title: string;
-  /** Put to everybody; the others have proposals that the summary shows, where each can be opened. */
+  /** Always prompt for it. Other questions get a suggested answer, which the user can change from the summary. */
   always?: boolean;
-  /** What a flag says. */
+  /** The answer given by a flag. */
   given(options: InitOptions, home: string): T | undefined;
-  /** The answer without a person; undefined when only a person can tell. */
+  /** The suggested answer; undefined if the user must supply one. */
   propose(known: Known): T | undefined;
-  /** Whether an earlier answer is still good. Default: yes. */
+  /** Whether an earlier answer is still valid. Default: true. */
   holds?(answer: T, known: Known): boolean;
-  /** `now` is the answer as it stands. */
-  ask(person: Person, now: T | undefined, known: Known): Promise<T | Back>;
-  /** What else changes once a person has answered. */
-  entails?(person: Person, known: Known): Promise<Partial<Answers>>;
+  /** `now` is the current answer. */
+  ask(prompter: Prompter, now: T | undefined, known: Known): Promise<T | Back>;
+  /** Other answers that change after the user has answered this question. */
+  entails?(prompter: Prompter, known: Known): Promise<Partial<Answers>>;
   shown(answer: T, known: Known): string;
   /** The reason for the answer. */
   why?(answer: T, known: Known): string | undefined;

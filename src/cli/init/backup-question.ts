@@ -3,7 +3,7 @@ import { SlipwayError } from '../../base/errors.ts';
 import * as fields from '../../config/fields.ts';
 import type { ClusterFileAnswers } from '../../config/render.ts';
 import { LOCAL_BACKUPS } from '../../config/schema.ts';
-import { back, type Back, type Person } from '../ask/person.ts';
+import { back, type Back, type Prompter } from '../ask/prompter.ts';
 import type { BackupAnswer, Known, Question } from './answers.ts';
 import { completePath, expandHome, portablePath } from './files.ts';
 import type { InitOptions } from './options.ts';
@@ -21,10 +21,10 @@ export const backupQuestion: Question<BackupAnswer | false> = {
   why: () => 'A backup that is stored only on the hosts is lost with them. spec.backup can be added later.',
 };
 
-async function askBackup(person: Person, now: BackupAnswer | false | undefined, { home }: Known): Promise<BackupAnswer | false | Back> {
+async function askBackup(prompter: Prompter, now: BackupAnswer | false | undefined, { home }: Known): Promise<BackupAnswer | false | Back> {
   let answer: Partial<BackupAnswer> = now || {};
   for (;;) {
-    const to = await person.text({
+    const to = await prompter.text({
       message: 'Off-host backup destination:',
       value: answer.to,
       hint: 'Enter skips. An NFS mount on the control planes (/mnt/backup), or an S3 bucket (https://SERVER/BUCKET)',
@@ -35,7 +35,7 @@ async function askBackup(person: Person, now: BackupAnswer | false | undefined, 
     answer = { ...answer, to };
     const credentialsFile = !isBucket(to)
       ? undefined
-      : await person.text({
+      : await prompter.text({
           message: 'File with the S3 access key:',
           default: answer.credentialsFile ?? DEFAULT_CREDENTIALS,
           hint: 'As aws configure writes it. The key is copied to the control planes: use one that is limited to this bucket',
@@ -43,7 +43,7 @@ async function askBackup(person: Person, now: BackupAnswer | false | undefined, 
           complete: (word) => completePath(word, home),
         });
     if (credentialsFile === back) continue;
-    const recipient = await person.text({
+    const recipient = await prompter.text({
       message: 'Public key to encrypt backups with:',
       value: answer.recipient,
       hint: 'age-keygen -o backup.key prints it (age1...). Keep backup.key safe: nothing else opens the backups',
@@ -86,7 +86,7 @@ const withoutSlash = (to: string): string => to.replace(/\/$/, '');
 
 function parseBucket(url: string): { endpoint: string; bucket: string; prefix?: string; region?: string } {
   const [scheme, , server = '', ...path] = withoutSlash(url).split('/');
-  // AWS also has the bucket in the name of the server.
+  // AWS also allows the bucket in the host name (virtual-hosted style).
   const [, inName, service = server] = /^(.+)\.(s3[.-](?:[\w-]+\.)?amazonaws\.com)$/.exec(server) ?? [];
   const [bucket = '', ...folders] = inName === undefined ? path : [inName, ...path];
   const [, region] = /^s3[.-]([a-z]{2}-[a-z-]+-\d+)\./.exec(service) ?? [];

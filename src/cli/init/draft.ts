@@ -13,7 +13,7 @@ import { keyOf, type HostEntry } from './hosts-input.ts';
 import { nodePlaces, type NodePlace } from './networks.ts';
 import { rolesOf, whyCount, whyShared } from './roles.ts';
 
-/** The cluster file that the answers make. */
+/** Renders the cluster file for the answers. */
 export function draftText(known: Known): string {
   const { answers, facts } = known;
   const { hosts, podCidr, serviceCidr, flannel, controlPlanes, shared } = answers;
@@ -47,8 +47,8 @@ export function draftText(known: Known): string {
 type Ssh = NonNullable<ClusterFileAnswers['ssh']>;
 
 /**
- * `spec.ssh` and the `ssh` section of each host. The user that a login succeeded with is written even if it was not given: the default is the
- * local user name, which differs for the next operator.
+ * `spec.ssh` and the `ssh` section of each host. The user that a login succeeded with is written even if it was not given: the default is
+ * the local user name, which differs for the next operator.
  */
 function sshSections(known: Known): { common: Ssh; own: Ssh[] } {
   const { answers, logins } = known;
@@ -97,7 +97,10 @@ function fileHost(
   };
 }
 
-/** The names that were given, and else the hosts' own where they can be nodes' names; a host that reports the name of another stays without. */
+/**
+ * The node name of each host: the given name, or else its hostname if that is a valid node name. A host whose hostname is also another
+ * host's name gets none.
+ */
 function settledNames({ answers: { hosts }, facts }: Known): Map<string, string> {
   const reported = hosts.map((host) => ({ key: keyOf(host), name: host.name ?? facts.get(keyOf(host))?.hostname.toLowerCase() }));
   const byName = groupBy(reported, ({ name }) => name);
@@ -112,14 +115,14 @@ function settledNames({ answers: { hosts }, facts }: Known): Map<string, string>
   return new Map([...usable, ...given].map(({ key, name }) => [key, name!]));
 }
 
-/** The draft as the rest of the program will read it. Throws CLUSTER_FILE_INVALID when its parts do not fit together. */
+/** Parses the draft as other commands will. Throws CLUSTER_FILE_INVALID if the answers are inconsistent. */
 export function draftCluster(known: Known): LoadedCluster {
   return parseCluster(draftText(known), known.file);
 }
 
-/** A cluster that is only good for connecting: hosts carry their keys as names, and nothing is checked between them. */
+/** A cluster that is used only for connecting. Hosts are named by `keyOf`, and are not validated against each other. */
 export function connectable(known: Known): Cluster {
-  // Any address will do: the real ones are put in below, where a loopback address is fine.
+  // The address is a placeholder. The real ones are set below, after validation, so loopback addresses are allowed.
   const ssh = sshFields(known);
   const { cluster } = parseCluster(
     renderClusterFile({ ssh, hosts: [{ address: '192.0.2.1', roles: ['control-plane', 'worker'] }] }),

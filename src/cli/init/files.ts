@@ -3,7 +3,7 @@ import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { messageOf } from '../../base/errors.ts';
 import { parseKey } from '../../remote/key-file.ts';
 
-/** What a person types where files may be named: `~` is the home directory. */
+/** Makes a typed path absolute, expanding `~` to the home directory. */
 export function expandHome(path: string, home: string): string {
   return path === '~' || path.startsWith('~/') ? join(home, path.slice(1)) : resolve(path);
 }
@@ -27,7 +27,7 @@ export function portablePath(path: string, { home, file }: { home: string; file:
   return belowHome === undefined ? absolute : `~/${belowHome}`;
 }
 
-/** How the path may go on; directories end in a slash. */
+/** Tab completions for a path. Directories end in a slash. */
 export function completePath(word: string, home: string): string[] {
   const cut = word.lastIndexOf('/') + 1;
   const [before, begun] = [word.slice(0, cut), word.slice(cut)];
@@ -57,12 +57,12 @@ function isDirectory(path: string): boolean {
 export function privateKeys(home: string): string[] {
   const directory = join(home, '.ssh');
   return namesIn(directory)
-    .filter((name) => keyComplaint(join(directory, name), home) === undefined)
+    .filter((name) => privateKeyProblem(join(directory, name), home) === undefined)
     .map((name) => `~/.ssh/${name}`);
 }
 
-/** Why a file cannot be a login's private key. */
-export function keyComplaint(path: string, home: string): string | undefined {
+/** Why a file cannot be used as an SSH private key; undefined if it can. */
+export function privateKeyProblem(path: string, home: string): string | undefined {
   const file = expandHome(path, home);
   try {
     const state = statSync(file, { throwIfNoEntry: false });

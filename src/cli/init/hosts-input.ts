@@ -6,7 +6,7 @@ import { nodeNameComplaint } from '../../config/syntax.ts';
 import type { Facts } from '../../facts/facts.ts';
 import { expand, TOO_MANY_HOSTS } from './host-lists/ranges.ts';
 
-/** A host as a person typed it, or as another tool's file has it. */
+/** A host as the user typed it, or as another tool's file lists it. */
 export interface HostEntry {
   address: string;
   name?: string | undefined;
@@ -19,7 +19,7 @@ export interface HostEntry {
   roles?: readonly Role[] | undefined;
 }
 
-/** What tells a host from the others before it has said its name. */
+/** Identifies a host before its hostname is known. */
 export function keyOf({ address, port }: HostEntry): string {
   return port === undefined ? address : `${address}:${port}`;
 }
@@ -42,8 +42,8 @@ export interface HostList {
 const MAX_PROBLEMS = 10;
 
 /**
- * Reads a list of hosts, separated by spaces or commas: each `[name=][user@]address[:port]`, where the name and the address may hold ranges in
- * brackets, such as `10.0.0.[11-14]`, `node-[01-03].example.com` or `n[1,3,5-7]`, and an IPv4 address may end in one: `10.0.0.11-14`.
+ * Reads a list of hosts, separated by spaces or commas: each `[name=][user@]address[:port]`, where the name and the address may hold ranges
+ * in brackets, such as `10.0.0.[11-14]`, `node-[01-03].example.com` or `n[1,3,5-7]`, and an IPv4 address may end in one: `10.0.0.11-14`.
  */
 export function parseHostList(text: string): HostList {
   const hosts: HostEntry[] = [];
@@ -109,13 +109,13 @@ export function parseHost(text: string): HostEntry[] | string {
   }));
 }
 
-/** `10.0.0.11-14` is meant as `10.0.0.[11-14]`; only for addresses, as names have dashes of their own. */
+/** Rewrites `10.0.0.11-14` as `10.0.0.[11-14]`. Applies only to IPv4 addresses, because names can contain dashes. */
 function lastOctets(place: string): string {
   const [, start, from, to] = /^(\d+\.\d+\.\d+\.)(\d+)-(\d+)$/.exec(place) ?? [];
   return start !== undefined && isIPv4(`${start}${from}`) ? `${start}[${from}-${to}]` : place;
 }
 
-/** A user or a key that each of the hosts has as its own is said once, for all. Undefined: there is none. */
+/** Moves a user or key that all hosts share to the cluster-wide answer. Undefined if they share neither. */
 export function withSharedLogin(hosts: readonly HostEntry[]): { hosts: HostEntry[]; user?: string; identityFile?: string } | undefined {
   const [first, ...others] = hosts;
   const shared = (['user', 'identityFile'] as const).filter(

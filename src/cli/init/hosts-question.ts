@@ -1,4 +1,4 @@
-import { back, type Back, type Person } from '../ask/person.ts';
+import { back, type Back, type Prompter } from '../ask/prompter.ts';
 import type { Known } from './answers.ts';
 import { completePath } from './files.ts';
 import { hostsOfText } from './host-lists/read.ts';
@@ -7,14 +7,18 @@ import { readHosts, splitHosts } from './read-hosts.ts';
 import { differencesText } from './report.ts';
 
 /** Asks for hosts, which may be typed, pasted or named as a file. */
-export async function askHosts(person: Person, now: readonly HostEntry[] | undefined, known: Known): Promise<readonly HostEntry[] | Back> {
+export async function askHosts(
+  prompter: Prompter,
+  now: readonly HostEntry[] | undefined,
+  known: Known,
+): Promise<readonly HostEntry[] | Back> {
   const { home, typed, say } = known;
   const reading = { home, user: known.options.user };
   // The input line cannot show keys, roles, jump hosts and private addresses: they are remembered by host.
   const earlier = new Map(now?.map((host) => [keyOf(host), host]));
   for (let value = now?.map(hostText).join(' '); ; value = undefined) {
     const pastedDifferences: string[] = [];
-    const text = await person.text({
+    const text = await prompter.text({
       message: 'Hosts:',
       value,
       hint: '10.0.0.[11-14] stands for four. Paste a list, or name a file: text, CSV, Ansible inventory, ~/.ssh/config',
@@ -43,7 +47,7 @@ export async function askHosts(person: Person, now: readonly HostEntry[] | undef
     if (differences.length > 0) say(differencesText(differences));
     const hosts = read.hosts.map(withEarlier);
     if (read.files.length === 0 || hosts.length === 1) return hosts;
-    const picked = await person.pick({
+    const picked = await prompter.pick({
       message: 'Which of them?',
       choices: hosts.map((host) => ({ value: keyOf(host), name: hostText(host), checked: !text.includes('.ssh/config') })),
       check: (chosen) => (chosen.length === 0 ? 'at least one host is needed' : undefined),

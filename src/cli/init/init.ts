@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { isSlipwayError, SlipwayError } from '../../base/errors.ts';
 import { andMore } from '../../base/words.ts';
 import { stateDirectory } from '../../pki/state.ts';
-import { aborted, back, personAt, type Back, type Live, type Person } from '../ask/person.ts';
+import { aborted, back, terminalPrompter, type Back, type Live, type Prompter } from '../ask/prompter.ts';
 import { secretFromEnvironment } from '../ask/prompts.ts';
 import type { Io } from '../io.ts';
 import { errorText } from '../result/error-text.ts';
@@ -14,42 +14,42 @@ import { painter } from '../style.ts';
 import type { Answers, Known } from './answers.ts';
 import { backupFromFlags } from './backup-question.ts';
 import { connectable, draftCluster, draftText } from './draft.ts';
-import { findingsText, hostsText, liveText } from './found.ts';
+import { findingsText, hostsText, liveText } from './hosts-text.ts';
 import { keyOf, withSharedLogin } from './hosts-input.ts';
 import { interview, settle } from './interview.ts';
 import { type Judge, judgeByPreflight } from './judge.ts';
-import { keptFor, type Kept } from './kept.ts';
-import { type Confidence, mendHosts, refuseFailures, forgetSecret, secretOf } from './mend.ts';
+import { savedAnswersFor, type Kept } from './saved-answers.ts';
+import { type Confidence, fixHosts, refuseFailures, forgetSecret, secretOf } from './fix-hosts.ts';
 import { checkFlags, hostsFromFlags, type InitOptions, unanswerable } from './options.ts';
 import { type Probe, sshProbe } from './probe.ts';
 import { differencesText, replacedAddresses, rolesText, unknownLogin } from './report.ts';
 import { checkControlPlanes } from './roles.ts';
 import { createSurvey, type Survey } from './survey.ts';
 import type { Wizard } from './wizard.ts';
-import { mayWrite, writeDraft } from './write.ts';
+import { checkCanWrite, writeDraft } from './write.ts';
 
 export type { InitOptions } from './options.ts';
 
-/** What tests, and commands that go on after the wizard, put in. */
+/** Dependencies that tests, and commands that continue after the wizard, can supply. */
 export interface InitParts {
-  person?: Person | undefined;
+  prompter?: Prompter | undefined;
   probe?: Probe | undefined;
   judge?: Judge | undefined;
-  /** Without it the commands to go on with are only named. */
+  /** Without it, the wizard only prints the commands to run next. */
   next?: Next | undefined;
 }
 
 export interface Next {
-  /** Runs the command to go on with; its exit code is ours. */
+  /** Runs the follow-up command, whose exit code becomes that of the wizard. */
   run(verb: 'plan' | 'apply', file: string, confided: Io['confided']): Promise<number>;
-  /** What the person has come for: they are not asked again, unless hosts must be mended first. */
+  /** The command that the user started with. It runs without another prompt, unless the hosts must be fixed first. */
   wanted?: 'apply' | undefined;
 }
 
 /**
- * The wizard: asks for hosts, looks at them while it goes on asking, proposes the rest, and writes a cluster file. With `yes` it asks
- * nothing. Resolves with the exit code. Throws SlipwayError: ABORTED on Ctrl-C, QUESTION_UNANSWERABLE and other usage errors, and what
- * hosts failed with when nobody can decide about them.
+ * The setup wizard. It asks for hosts, checks them in the background during the next questions, suggests the other answers, and writes a
+ * cluster file. With `yes` it does not prompt. Resolves with the exit code. Throws SlipwayError: ABORTED on Ctrl-C, QUESTION_UNANSWERABLE
+ * and other usage errors, and the hosts' errors if it cannot prompt about them.
  */
 export async function runInit(options: InitOptions, io: Io, parts: InitParts = {}): Promise<number> {
   checkFlags(options);
@@ -78,35 +78,35 @@ export async function runInit(options: InitOptions, io: Io, parts: InitParts = {
   });
   try {
     const judge = parts.judge ?? judgeByPreflight;
-    if (!asks) return await withoutPerson(wizard, { survey, judge });
+    if (!asks) return await withoutPrompts(wizard, { survey, judge });
     const live: Live = {
       text: (room) => (options.connect === false ? '' : liveText(survey.results(), { ...room, paint: wizard.paint })),
       onChange: survey.onChange,
     };
-    const person = parts.person ?? personAt(io, { paint: wizard.paint, live });
-    return await withPerson(wizard, { person, survey, confidence, judge, next: parts.next });
+    const prompter = parts.prompter ?? terminalPrompter(io, { paint: wizard.paint, live });
+    return await withPrompts(wizard, { prompter, survey, confidence, judge, next: parts.next });
   } finally {
     stop.abort();
     forget();
-    // Connections that are still open end by the signal; their failure is no news any more.
+    // The signal closes the connections that are still open. Their errors no longer matter.
     await survey.settled().catch(() => {});
   }
 }
 
-/** What hosts have told so far. */
+/** The facts and logins gathered from the hosts so far. */
 function learnedBy(survey: Survey): Pick<Known, 'facts' | 'logins'> {
   const reached = [...survey.results()].flatMap(([key, result]) => (result?.kind === 'facts' ? [{ key, ...result }] : []));
   return { facts: new Map(reached.map(({ key, facts }) => [key, facts])), logins: new Map(reached.map(({ key, user }) => [key, user])) };
 }
 
-async function withoutPerson(wizard: Wizard, { survey, judge }: { survey: Survey; judge: Judge }): Promise<number> {
+async function withoutPrompts(wizard: Wizard, { survey, judge }: { survey: Survey; judge: Judge }): Promise<number> {
   const { options, paint, say } = wizard;
   const known = () => ({ ...wizard, ...learnedBy(survey) });
   const { answers, complete } = settle({}, known());
   if (complete) checkControlPlanes(answers.hosts, options.controlPlanes);
   const missing = [...(complete ? [] : ['--host']), ...(options.yes ? [] : ['--yes'])];
   if (missing.length > 0) throw unanswerable(missing);
-  await mayWrite(wizard, undefined);
+  await checkCanWrite(wizard, undefined);
   if (options.connect !== false) {
     survey.follow(connectable({ ...known(), answers }));
     await survey.settled();
@@ -120,22 +120,22 @@ async function withoutPerson(wizard: Wizard, { survey, judge }: { survey: Survey
 }
 
 interface Parts {
-  person: Person;
+  prompter: Prompter;
   survey: Survey;
   confidence: Confidence;
   judge: Judge;
   next: Next | undefined;
 }
 
-async function withPerson(wizard: Wizard, { person, survey, confidence, judge, next }: Parts): Promise<number> {
+async function withPrompts(wizard: Wizard, { prompter, survey, confidence, judge, next }: Parts): Promise<number> {
   const { options, paint, say } = wizard;
-  await mayWrite(wizard, person);
-  const kept = keptFor(wizard);
-  let said = await goOnWith(kept, { person, say });
-  const looks = options.connect !== false;
+  await checkCanWrite(wizard, prompter);
+  const kept = savedAnswersFor(wizard);
+  let said = await resumeAnswers(kept, { prompter, say });
+  const connects = options.connect !== false;
   const follow = (now: Partial<Answers>): void => {
     const { answers, complete } = settle(now, known());
-    if (looks && complete) survey.follow(connectable({ ...known(), answers }));
+    if (connects && complete) survey.follow(connectable({ ...known(), answers }));
   };
   const known = (): Omit<Known, 'answers'> => ({
     ...wizard,
@@ -147,7 +147,7 @@ async function withPerson(wizard: Wizard, { person, survey, confidence, judge, n
   follow(said);
   try {
     const answers = await interview({
-      person,
+      prompter,
       said,
       known,
       onAnswer(now) {
@@ -156,12 +156,12 @@ async function withPerson(wizard: Wizard, { person, survey, confidence, judge, n
         follow(now);
       },
       settleHosts: async (now) =>
-        (looks ? await mendHosts({ person, survey, confidence, known: { ...known(), answers: now }, say, paint }) : undefined) ??
+        (connects ? await fixHosts({ prompter, survey, confidence, known: { ...known(), answers: now }, say, paint }) : undefined) ??
         withSharedLogin(now.hosts),
       review(now) {
-        const found = looks ? `\n${hostsText(survey.results(), paint)}\n` : '';
+        const found = connects ? `\n${hostsText(survey.results(), paint)}\n` : '';
         try {
-          // The flag counts until the person has chosen.
+          // --control-planes applies until the user picks the control planes.
           if (now.controlPlanes !== said.controlPlanes) checkControlPlanes(now.hosts, options.controlPlanes);
           const draft = { ...known(), answers: now };
           return { text: `${found}${remarksOn(draft, { judge, paint }).text}`, file: draftText(draft) };
@@ -175,16 +175,16 @@ async function withPerson(wizard: Wizard, { person, survey, confidence, judge, n
       finish: `Yes: write ${options.file === '-' ? 'it' : options.file}`,
     });
     const draft = { ...known(), answers };
-    const confided = handedOn(confidence, draft, wizard.io);
-    return await finish(wizard, { draft, blocked: remarksOn(draft, { judge, paint }).blocked, person, next, confided });
+    const confided = secretsForNextCommand(confidence, draft, wizard.io);
+    return await finish(wizard, { draft, blocked: remarksOn(draft, { judge, paint }).blocked, prompter, next, confided });
   } catch (error) {
     if (!isSlipwayError(error) || error.code !== 'ABORTED' || Object.keys(kept.read()).length === 0) throw error;
     throw aborted(error, 'your answers are kept: run the same command to resume');
   }
 }
 
-/** The answers of a wizard that was left, when the person wants them. */
-async function goOnWith(kept: Kept, { person, say }: { person: Person; say: Wizard['say'] }): Promise<Partial<Answers>> {
+/** The saved answers of an interrupted wizard, if the user wants to resume with them. */
+async function resumeAnswers(kept: Kept, { prompter, say }: { prompter: Prompter; say: Wizard['say'] }): Promise<Partial<Answers>> {
   const said = kept.read();
   if (Object.keys(said).length === 0) return {};
   const { hosts } = said;
@@ -193,20 +193,23 @@ async function goOnWith(kept: Kept, { person, say }: { person: Person; say: Wiza
       ? 'Your previous answers were saved.'
       : `Last time you entered ${hosts.length === 1 ? 'one host' : `${hosts.length} hosts`}: ${andMore(hosts.map(keyOf), 20)}`,
   );
-  // There is no question before this one, and only a no throws answers away.
+  // Escape asks again: there is no previous question, and only an explicit "no" discards the answers.
   let goesOn: boolean | Back = back;
-  while (goesOn === back) goesOn = await person.confirm({ message: 'Continue from there?', default: true });
+  while (goesOn === back) goesOn = await prompter.confirm({ message: 'Continue from there?', default: true });
   if (goesOn) return said;
   kept.forget();
   return {};
 }
 
-/** What was typed, for the command that goes on, where hosts have the names of the file: each gets what has let us in there, and no more. */
-function handedOn(confidence: Confidence, draft: Known, io: Io): Io['confided'] {
+/**
+ * Passes typed secrets to the follow-up command, in which hosts have their names from the cluster file. Each host gets only the secret that
+ * worked for it.
+ */
+function secretsForNextCommand(confidence: Confidence, draft: Known, io: Io): Io['confided'] {
   if ([...confidence.secrets.values()].every((secret) => secret === undefined)) return undefined;
   const keys = new Map(draftCluster(draft).cluster.hosts.map(({ name }, i) => [name, keyOf(draft.answers.hosts[i]!)]));
   return ({ kind, subject, host }) => {
-    // A jump host has none.
+    // A jump host is not among the cluster's hosts, so it has no key.
     const key = kind === 'jump-password' ? undefined : keys.get(host);
     if (kind === 'answer' || (key !== undefined && !draft.facts.has(key))) return undefined;
     const then = key === undefined || kind === 'passphrase' ? subject : `${subject.slice(0, -host.length)}${key}`;
@@ -214,7 +217,7 @@ function handedOn(confidence: Confidence, draft: Known, io: Io): Io['confided'] 
   };
 }
 
-/** What stands in the way of installing, and what should be known of the file. */
+/** The roles, warnings and preflight findings for the draft, and whether an error blocks the installation. */
 function remarksOn(draft: Known, { judge, paint }: { judge: Judge; paint: Wizard['paint'] }): { text: string; blocked: boolean } {
   const { cluster, warnings } = draftCluster(draft);
   const facts = Object.fromEntries(
@@ -235,7 +238,7 @@ function remarksOn(draft: Known, { judge, paint }: { judge: Judge; paint: Wizard
   return { text: `${lines.join('\n')}\n`, blocked: findings.some(({ severity }) => severity === 'error') };
 }
 
-/** A state directory goes by the name of its cluster alone. */
+/** Warns about an existing state directory. Only the cluster name identifies it, so a new cluster would reuse its keys. */
 function inheritedKeys({ file, answers: { name } }: Known): { message: string; hint: string }[] {
   const directory = stateDirectory(file, name);
   if (!existsSync(directory)) return [];
@@ -245,26 +248,26 @@ function inheritedKeys({ file, answers: { name } }: Known): { message: string; h
 
 interface Finish {
   draft: Known;
-  /** Whether something must be mended on the hosts first. */
+  /** Whether something must be fixed on the hosts before installing. */
   blocked: boolean;
-  person?: Person;
+  prompter?: Prompter;
   next?: Next | undefined;
   confided?: Io['confided'];
 }
 
-/** Writes the file; what comes next is said, or done when the person wants it. */
-async function finish(wizard: Wizard, { draft, blocked, person, next, confided }: Finish): Promise<number> {
+/** Writes the file, then runs the next command if the user chooses one, or else prints it. */
+async function finish(wizard: Wizard, { draft, blocked, prompter, next, confided }: Finish): Promise<number> {
   const { options, say } = wizard;
   await writeDraft(wizard, draftText(draft));
-  keptFor(wizard).forget();
+  savedAnswersFor(wizard).forget();
   if (options.file === '-') return exitCodes.ok;
   say(`Wrote ${options.file}.`);
   const command = (verb: string): string => nextCommand([verb], { file: options.file });
   const onward = `${command('plan')} shows what would be done; ${command('apply')} does it`;
   if (blocked) say('Fix the errors above on the hosts before installing.');
-  if (person !== undefined && next !== undefined) {
+  if (prompter !== undefined && next !== undefined) {
     if (next.wanted !== undefined && !blocked) return next.run(next.wanted, options.file, confided);
-    const verb = await person
+    const verb = await prompter
       .choose({
         message: 'What now?',
         choices: [

@@ -1,4 +1,4 @@
-import { back, type Back, type Person } from '../ask/person.ts';
+import { back, type Back, type Prompter } from '../ask/prompter.ts';
 import type { Answers, Known, Question } from './answers.ts';
 import { questions } from './questions.ts';
 
@@ -8,8 +8,8 @@ type Said = Partial<Answers>;
 export const order = Object.keys(questions) as Key[];
 
 /**
- * An answer to every question: what a person said where that still holds, else what a flag says, else the proposal. It is `complete` once there are hosts:
- * all other questions are about them.
+ * Answers every question with the user's answer if it is still valid, else the flag, else the suggestion. The result is `complete` once
+ * there are hosts, because all other questions depend on them.
  */
 export function settle(said: Said, known: Omit<Known, 'answers'>): { answers: Answers; complete: boolean } {
   const answers = {} as Answers;
@@ -26,30 +26,36 @@ export function settle(said: Said, known: Omit<Known, 'answers'>): { answers: An
 }
 
 export interface Interview {
-  person: Person;
+  prompter: Prompter;
   said: Said;
-  /** As it is now: hosts are looked at meanwhile. */
+  /** The current context, which changes as hosts are checked in the background. */
   known(): Omit<Known, 'answers'>;
-  /** After every question, also when nothing came of it. */
+  /** Called after every question, even if the user went back. */
   onAnswer(said: Said): void;
-  /** Settles with the person what stands in the way of a summary: `changed` when there may be more, `back` for the question before. */
+  /**
+   * Resolves one host problem with the user before the summary. Returns the changed answers (more problems may remain), `back` for the
+   * previous question, or undefined if there is no problem.
+   */
   settleHosts(answers: Answers): Promise<Said | Back | undefined>;
-  /** What is to be said of the answers together: shown above the summary, when it has changed. `file` is the text to be written; there is none while the answers do not fit together. */
+  /**
+   * Reviews the answers as a whole. `text` is shown above the summary whenever it changes. `file` is the cluster file to write, or
+   * undefined while the answers are inconsistent.
+   */
   review(answers: Answers): { text: string; file: string | undefined };
   say(text: string): void;
-  /** The same with every line as it is. */
+  /** Like `say`, but writes the text as it is. */
   show(text: string): void;
-  /** What the first line of the summary does. */
+  /** The label of the summary's first choice, which finishes the wizard. */
   finish: string;
 }
 
-/** Puts the questions, then shows all answers until the person is content with them. Escape leads back at every point. */
-export async function interview({ person, said, known, onAnswer, settleHosts, review, say, show, finish }: Interview): Promise<Answers> {
+/** Asks the questions, then shows a summary until the user accepts it. Escape always goes back. */
+export async function interview({ prompter, said, known, onAnswer, settleHosts, review, say, show, finish }: Interview): Promise<Answers> {
   const put = async <K extends Key>(key: K): Promise<boolean> => {
     const now = { ...known(), answers: settle(said, known()).answers };
     const question: Question<Answers[K]> = questions[key];
-    const answer = await question.ask(person, now.answers[key], now);
-    if (answer !== back) said = { ...said, [key]: answer, ...(await question.entails?.(person, now)) };
+    const answer = await question.ask(prompter, now.answers[key], now);
+    if (answer !== back) said = { ...said, [key]: answer, ...(await question.entails?.(prompter, now)) };
     onAnswer(said);
     return answer !== back;
   };
@@ -77,7 +83,7 @@ export async function interview({ person, said, known, onAnswer, settleHosts, re
     const { text, file } = review(answers);
     if (text !== reviewed) say(text);
     reviewed = text;
-    const opened = await person.choose({
+    const opened = await prompter.choose({
       message: file !== undefined ? 'Is this the cluster that you want?' : 'This cannot be a cluster yet. What shall be changed?',
       choices: [
         ...(file === undefined
@@ -99,7 +105,7 @@ export async function interview({ person, said, known, onAnswer, settleHosts, re
 const FINISH = 'finish';
 const SHOW = 'show';
 
-/** Every answer with its reason, each to be opened. */
+/** One choice for each answer, with its reason. Selecting it asks the question again. */
 function summary(answers: Answers, known: Omit<Known, 'answers'>): { value: Key; name: string; description: string | undefined }[] {
   const row = <K extends Key>(key: K): { value: Key; name: string; description: string | undefined } => {
     const question: Question<Answers[K]> = questions[key];

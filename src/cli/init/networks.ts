@@ -9,7 +9,7 @@ export interface Place {
   interface: string;
 }
 
-/** A host list names no interface. */
+/** The interface is optional, because host lists do not name one. */
 export type NodePlace = Pick<Place, 'address'> & Partial<Place>;
 
 /** Bridges and tunnels of virtual machines, containers and other clusters. */
@@ -32,7 +32,7 @@ function networksOf(facts: Facts): { cidr: string; place: Place }[] {
     );
 }
 
-/** Providers give an address without a network, and a route to the network that it is in. */
+/** Some cloud providers assign a /32 address, plus a route to the network that contains it. */
 const routedTo = ({ routes }: Facts, place: Place): string | undefined =>
   routes.find(
     ({ destination, device }) =>
@@ -45,7 +45,7 @@ export interface SharedNetwork {
   places: readonly Place[];
 }
 
-/** The networks that all hosts are in, each with an address of its own. */
+/** The networks in which every host has a distinct address. */
 export function sharedNetworks(all: readonly Facts[]): SharedNetwork[] {
   const [first, ...others] = all.map(networksOf);
   if (first === undefined) return [];
@@ -59,7 +59,7 @@ export function sharedNetworks(all: readonly Facts[]): SharedNetwork[] {
   });
 }
 
-/** The address of a host in a network that a person named. */
+/** A host's address in a network that the user named. */
 function placeIn(facts: Facts, cidr: string): Place | undefined {
   return networksOf(facts).find(({ place }) => contains(cidr, place.address))?.place;
 }
@@ -74,7 +74,7 @@ function isPublic(address: string): boolean {
   return isIPv4(address) && !['private', 'carrierGradeNat', 'loopback', 'linkLocal'].includes(rangeOf(address));
 }
 
-/** The address that the host itself would use. */
+/** The host's default source address, with its interface. */
 function ownPlace(facts: Facts): Place | undefined {
   const way = facts.routes.find(({ destination }) => destination === 'default');
   const places = networksOf(facts).map(({ place }) => place);
@@ -94,7 +94,7 @@ export interface ClusterNetworks {
 function takenBy(all: readonly Facts[]): string[] {
   return [
     ...all.flatMap((facts) => networksOf(facts).map(({ cidr }) => cidr)),
-    // What an earlier cluster left behind goes with it.
+    // Ignore routes left by an earlier cluster: they are removed with it.
     ...all.flatMap(({ routes }) =>
       routes
         .filter(({ device }) => !/^(cni|flannel)/.test(device))
@@ -103,21 +103,24 @@ function takenBy(all: readonly Facts[]): string[] {
   ].filter((cidr) => (parseNetwork(cidr)?.prefix ?? 0) > 0);
 }
 
-/** What speaks for a network of pods or Services, or against it. */
+/** Explains whether a pod or Service CIDR conflicts with the hosts' routes. */
 export function whyNetwork(cidr: string, all: readonly Facts[]): string {
   if (all.length === 0) return 'No host was checked.';
   const other = takenBy(all).find((taken) => overlaps(cidr, taken));
   return other === undefined ? 'No host has a route into it.' : `It overlaps ${other}, to which a host has a route.`;
 }
 
-/** Pod and service networks that overlap nothing that the hosts have a route to and none of their `addresses`, with room for twice the hosts; the defaults when they fit. */
+/**
+ * Chooses pod and Service CIDRs that overlap neither the hosts' routes nor their `addresses`, with capacity for twice as many hosts.
+ * Prefers the defaults.
+ */
 export function chooseNetworks(all: readonly Facts[], hosts: number, addresses: readonly string[] = []): ClusterNetworks {
   const taken = takenBy(all);
   const isFree = (cidr: string): boolean =>
     !taken.some((other) => overlaps(cidr, other)) && !addresses.some((address) => contains(cidr, address));
-  const roomFor = (nodes: number): string | undefined =>
+  const spaceFor = (nodes: number): string | undefined =>
     [...POD_NETWORKS, ...LARGE_POD_NETWORKS].find((cidr) => 2 ** (24 - parseNetwork(cidr)!.prefix) >= nodes && isFree(cidr));
-  const podCidr = roomFor(hosts * 2) ?? roomFor(hosts) ?? POD_NETWORKS[0]!;
+  const podCidr = spaceFor(hosts * 2) ?? spaceFor(hosts) ?? POD_NETWORKS[0]!;
   const serviceCidr = SERVICE_NETWORKS.find((cidr) => isFree(cidr) && !overlaps(cidr, podCidr)) ?? SERVICE_NETWORKS[0]!;
   return { podCidr, serviceCidr };
 }
@@ -128,7 +131,7 @@ interface Known {
   facts: Facts;
 }
 
-/** The hosts that were looked at; `address` is the one that SSH uses. */
+/** The hosts that were checked. `address` is the one that SSH uses. */
 function lookedAt(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): Known[] {
   return hosts.flatMap((host) => {
     const own = facts.get(keyOf(host));
@@ -136,19 +139,19 @@ function lookedAt(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>
   });
 }
 
-/** Networks that all hosts are in as far as they were looked at, for the cluster's own traffic. */
+/** The candidates for the node network: the networks that all checked hosts share. */
 export function nodeNetworks(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): SharedNetwork[] {
   return sharedNetworks(lookedAt(hosts, facts).map((host) => host.facts));
 }
 
-/** SSH reaches the host by an address that is not its own: a forwarded port, a translated address. */
+/** Whether the SSH address is not on the host itself, as with port forwarding or NAT. */
 const isStrange = ({ address, facts }: Known): boolean => isIPv4(address) && (address.startsWith('127.') || !hasAddress(facts, address));
 
-/** The address that a node has when the file names no other: that of SSH where it can be, else that of the default route. */
+/** A node's default address: the SSH address if the host has it, otherwise the address of the default route. */
 const usualAddress = (host: Known): string | undefined =>
   isIPv4(host.address) && !isStrange(host) ? host.address : ownPlace(host.facts)?.address;
 
-/** Why the usual addresses are bad ones for nodes. */
+/** Why the default addresses are unsuitable for nodes, if they are. */
 function usualFault(known: readonly Known[]): string | undefined {
   const usual = known.flatMap((host) => usualAddress(host) ?? []);
   const seen = new Set<string>();
@@ -159,8 +162,8 @@ function usualFault(known: readonly Known[]): string | undefined {
 }
 
 /**
- * Where the cluster's own traffic should go: `''` for the usual addresses, unless those are public or the same on several hosts and there is a better
- * network, or SSH does not reach the hosts by their own.
+ * Suggests the node network. Returns `''` for the default addresses, unless they are public or duplicated and there is a better network, or
+ * the SSH addresses are not on the hosts themselves.
  */
 export function proposeNodeNetwork(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): string {
   if (listsPrivateAddresses(hosts)) return '';
@@ -168,7 +171,7 @@ export function proposeNodeNetwork(hosts: readonly HostEntry[], facts: ReadonlyM
   const shared = nodeNetworks(hosts, facts);
   const isUsual = ({ places }: SharedNetwork): boolean => places.every(({ address }, i) => address === usualAddress(known[i]!));
   const others = shared.filter((network) => !isPublic(network.places[0]!.address) && !isUsual(network));
-  // A private address beside a public one may be for the provider alone, as DigitalOcean's anchor is.
+  // A private address on a public interface may be for the cloud provider's own use, like DigitalOcean's anchor IP.
   const isApart = ({ places: [place] }: SharedNetwork): boolean =>
     !networksOf(known[0]!.facts).some((other) => other.place.interface === place!.interface && isPublic(other.place.address));
   const better = others.find(isApart) ?? others[0];
@@ -178,8 +181,8 @@ export function proposeNodeNetwork(hosts: readonly HostEntry[], facts: ReadonlyM
 
 const listsPrivateAddresses = (hosts: readonly HostEntry[]): boolean => hosts.some(({ privateAddress }) => privateAddress !== undefined);
 
-/** Where the cluster's own traffic goes when no network is named, to follow "where". */
-export function usualWay(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): string {
+/** Describes the default node network, as a clause that follows "where". */
+export function defaultNetworkText(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): string {
   if (listsPrivateAddresses(hosts)) return 'the host list says';
   const others = hosts.filter(({ address }) => !isIPv4(address)).length + lookedAt(hosts, facts).filter(isStrange).length;
   if (others === 0) return 'SSH goes';
@@ -198,7 +201,7 @@ export function whyNodeNetwork(cidr: string, hosts: readonly HostEntry[], facts:
     : 'A host that is given by name takes the address of its default route.';
 }
 
-/** The address of each host for the cluster's own traffic, where that is not the one that SSH uses. Throws NETWORK_NOT_FOUND (usage). */
+/** Each host's address for cluster traffic, where it may differ from the SSH address. Throws NETWORK_NOT_FOUND (usage). */
 export function nodePlaces(cidr: string, hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>): Map<string, NodePlace> {
   const listed = new Map(
     hosts.flatMap((host): [string, NodePlace][] => {

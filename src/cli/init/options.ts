@@ -9,13 +9,13 @@ import { type HostsRead, readHosts } from './read-hosts.ts';
 export interface InitOptions {
   /** Where to write; `-` is standard output. */
   file: string;
-  /** Take every proposal, ask nothing. */
+  /** Accept every suggestion without prompting. */
   yes: boolean;
   /** False with --no-input. */
   input: boolean;
-  /** Overwrite a file that is there. */
+  /** Overwrite an existing file. */
   force?: boolean | undefined;
-  /** False with --no-connect: the hosts are not looked at. */
+  /** False with --no-connect: the hosts are not checked. */
   connect?: boolean | undefined;
   /** Lists of hosts: see parseHostList. */
   host?: readonly string[] | undefined;
@@ -27,11 +27,11 @@ export interface InitOptions {
   /** The cluster's name. */
   name?: string | undefined;
   kubernetesVersion?: string | undefined;
-  /** How many, or which. */
+  /** The number of control planes, or their hosts. */
   controlPlanes?: number | readonly string[] | undefined;
-  /** Whether control planes take ordinary pods. */
+  /** Whether control plane nodes run workloads. */
   controlPlanePods?: boolean | undefined;
-  /** The network for the cluster's own traffic, as a CIDR. */
+  /** The CIDR of the network for cluster traffic. */
   privateNetwork?: string | undefined;
   flannel?: 'vxlan' | 'host-gw' | 'wireguard' | 'udp' | undefined;
   metricsServer?: boolean | undefined;
@@ -90,7 +90,7 @@ export function hostsFromFlags(options: InitOptions, home: string): HostsRead | 
 /** The flags are consulted after every answer, and a pipe can be read only once. */
 const readOnce = once(({ host = [], user }: InitOptions) => oncePerText((home) => readHosts(host, { home, user })));
 
-/** Questions that only flags can answer, because there is no terminal or because nothing may be asked: all of them at once. */
+/** The error for a run that cannot prompt. It names all missing flags at once. */
 export function unanswerable(flags: readonly string[]): SlipwayError {
   return new SlipwayError(
     `cannot prompt for input (there is no terminal, or --yes or --no-input was given), and ${flags.join(' and ')} ${flags.length === 1 ? 'is' : 'are'} missing`,

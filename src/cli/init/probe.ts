@@ -9,40 +9,40 @@ import type { Runner } from '../../remote/runner.ts';
 import type { HostKeyQuestion, Prompts, SecretQuestion } from '../../remote/target.ts';
 import { targetsOf } from '../../verbs/open/targets.ts';
 
-/** What became of one host. */
+/** The result of checking one host. */
 export type ProbeResult =
   /** `user` is the login that succeeded. */
   | { kind: 'facts'; facts: Facts; user?: string }
-  /** Its key is not in known_hosts; nothing was sent to it. */
+  /** The host key is not in known_hosts. Nothing was sent to the host. */
   | { kind: 'unknown-key'; question: HostKeyQuestion }
-  /** `wanted`: it may work with the right password, passphrase or answer to this. */
+  /** `wanted` is the prompt for which the right password, passphrase or answer might fix the error. */
   | { kind: 'error'; error: SlipwayError; wanted?: SecretQuestion | undefined };
 
 export interface ProbeRequest {
   /** The cluster as far as it is known. */
   cluster: Cluster;
-  /** Names of the hosts to look at. */
+  /** Names of the hosts to check. */
   hosts: readonly string[];
-  /** Keys that a person has confirmed, as keyId gives them. */
+  /** Host keys that the user has confirmed, as returned by keyId. */
   accepted: ReadonlySet<string>;
-  /** What somebody has said to this question; nobody is asked while other questions are on the screen. */
+  /** The secret already given for this question. The probe never prompts, because other questions are on the screen. */
   secret(question: SecretQuestion): string | undefined;
   signal: AbortSignal;
 }
 
-/** Looks at hosts and tells of each as soon as it is known. Resolves when all are; rejects only when it was interrupted (ABORTED). */
+/** Checks hosts and reports each result as it arrives. Resolves when all are done, and rejects only if interrupted (ABORTED). */
 export type Probe = (request: ProbeRequest, onResult: (host: string, result: ProbeResult) => void) => Promise<void>;
 
-/** A key at an address: the same key elsewhere is not confirmed by it. */
+/** Identifies a host key at one address. Confirming it does not confirm the same key at another address. */
 export function keyId({ address, type, fingerprint }: HostKeyQuestion): string {
   return `${address} ${type} ${fingerprint}`;
 }
 
 const AT_ONCE = 32;
-/** A route to any of them tells which network the nodes share; asking for all would be O(hosts) on every host. */
+/** A route to any peer shows which network the nodes share. Querying all peers would be O(hosts) on every host. */
 const PEERS = 3;
 
-/** Logs in to the hosts, reads their facts, and leaves. */
+/** Logs in to the hosts, reads their facts, and disconnects. */
 export const sshProbe: Probe = async (request, onResult) => {
   const waiting = request.cluster.hosts.filter(({ name }) => request.hosts.includes(name));
   const shared = { ...helpDesk(request), hops: createHops() };
@@ -52,12 +52,12 @@ export const sshProbe: Probe = async (request, onResult) => {
   await Promise.all(Array.from({ length: Math.min(AT_ONCE, waiting.length) }, work)).finally(() => shared.hops.close());
 };
 
-/** Answers all connections of one look; they share it, so that a passphrase is asked for once. */
+/** Answers the prompts of all connections in one probe. They share it, so that a passphrase is requested only once. */
 interface HelpDesk {
   prompts: Prompts;
-  /** Keys that nobody has confirmed, by host: a host of the cluster, or a jump host on the way. */
+  /** Unconfirmed host keys, by cluster host or jump host. */
   unknownKeys: Map<string, HostKeyQuestion>;
-  /** What was asked, answered or not. */
+  /** Every secret that was requested, whether or not it was available. */
   asked: SecretQuestion[];
 }
 
@@ -83,7 +83,7 @@ function helpDesk({ accepted, secret }: ProbeRequest): HelpDesk {
 
 const NEEDS_SECRET = ['AUTH_REFUSED', 'KEY_PASSPHRASE_NEEDED', 'KEY_PASSPHRASE_WRONG', 'SUDO_PASSWORD_NEEDED', 'SUDO_PASSWORD_WRONG'];
 
-/** What would have helped; of one key file only the first host asks. */
+/** The prompt whose answer could fix the error. Also matches by key file, because only the first host asks for its passphrase. */
 function wantedFor({ code, where }: SlipwayError, host: string, asked: readonly SecretQuestion[]): SecretQuestion | undefined {
   if (!NEEDS_SECRET.includes(code)) return undefined;
   return asked.findLast((question) => question.host === (where.host ?? host) || question.subject === where.file);

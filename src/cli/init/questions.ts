@@ -1,17 +1,17 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { newestPatches, supportEnds } from '../../artifacts/catalogue.ts';
+import { newestPatches, supportEnds } from '../../artifacts/catalog.ts';
 import { sha256Of } from '../../base/digest.ts';
 import { andMore } from '../../base/words.ts';
 import * as fields from '../../config/fields.ts';
 import { overlaps } from '../../config/addresses.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../config/schema.ts';
 import { stateDirectory } from '../../pki/state.ts';
-import { back, type Back, type Person } from '../ask/person.ts';
+import { back, type Back, type Prompter } from '../ask/prompter.ts';
 import type { Answers, Known, Question } from './answers.ts';
 import { backupQuestion } from './backup-question.ts';
-import { completePath, keyComplaint, privateKeys } from './files.ts';
-import { some } from './found.ts';
+import { completePath, privateKeyProblem, privateKeys } from './files.ts';
+import { some } from './hosts-text.ts';
 import { askHosts } from './hosts-question.ts';
 import { hostText, keyOf, nameOf } from './hosts-input.ts';
 import {
@@ -19,7 +19,7 @@ import {
   type ClusterNetworks,
   nodeNetworks,
   proposeNodeNetwork,
-  usualWay,
+  defaultNetworkText,
   whyNetwork,
   whyNodeNetwork,
 } from './networks.ts';
@@ -43,8 +43,8 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     always: true,
     given: ({ name }) => name,
     propose: proposeName,
-    ask: (person, now) =>
-      person.text({
+    ask: (prompter, now) =>
+      prompter.text({
         message: 'Name of the cluster:',
         default: now,
         check: (text) => faultOf(fields.clusterName.safeParse(text)),
@@ -55,14 +55,14 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     title: 'Log in as',
     given: ({ user }) => user,
     propose: () => '',
-    ask: (person, now) =>
-      person.text({
+    ask: (prompter, now) =>
+      prompter.text({
         message: 'Log in as:',
         default: now === '' ? undefined : now,
         hint: 'root, or a user who may use sudo',
         check: (text) => faultOf(fields.userName.safeParse(text)),
       }),
-    entails: (person, known) => askForOwners('user', person, known),
+    entails: (prompter, known) => askForOwners('user', prompter, known),
     shown: (user, known) => `${user || 'as ssh does'}${butOwners('user', known)}`,
   },
   identityFile: {
@@ -70,15 +70,15 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     given: ({ identityFile }) => identityFile,
     propose: () => '',
     ask: askKey,
-    entails: (person, known) => askForOwners('identityFile', person, known),
+    entails: (prompter, known) => askForOwners('identityFile', prompter, known),
     shown: (file, known) => `${file || 'as ssh does: the agent, ~/.ssh/id_*'}${butOwners('identityFile', known)}`,
   },
   kubernetesVersion: {
     title: 'Kubernetes',
     given: ({ kubernetesVersion }) => kubernetesVersion,
     propose: () => DEFAULT_KUBERNETES_VERSION,
-    ask: (person, now) =>
-      person.choose({
+    ask: (prompter, now) =>
+      prompter.choose({
         message: 'Which Kubernetes?',
         choices: [...new Set([...newestPatches(), ...(now === undefined ? [] : [now])])]
           .sort((a, b) => b.localeCompare(a, 'en', { numeric: true }))
@@ -90,7 +90,7 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
   },
   controlPlanes: {
     title: 'Control planes',
-    // The number is a flag, and which hosts they are a proposal: see proposeControlPlanes.
+    // The flag gives the number, and the choice of hosts is a suggestion: see proposeControlPlanes.
     given: () => undefined,
     propose: ({ options, answers, facts }) => proposeControlPlanes(answers.hosts, facts, options.controlPlanes),
     holds: (chosen, known) => new Set([...keys(known), ...chosen]).size === known.answers.hosts.length,
@@ -108,7 +108,7 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     propose: ({ answers }) => proposeSharing(answers),
     holds: (shared, { answers }) =>
       shared === 'listed' ? followsHostList(answers) : shared || answers.controlPlanes.length < answers.hosts.length,
-    ask: (person, now) => person.confirm({ message: 'Shall control planes take ordinary pods too?', default: now === true }),
+    ask: (prompter, now) => prompter.confirm({ message: 'Shall control planes take ordinary pods too?', default: now === true }),
     shown: (shared) => (shared === 'listed' ? 'as in the host list' : shared ? 'on every host' : 'on workers only'),
     why: (shared, { answers }) =>
       whyShared(shared, { controlPlanes: answers.controlPlanes.length, workers: answers.hosts.length - answers.controlPlanes.length }),
@@ -118,11 +118,11 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     given: ({ privateNetwork }) => privateNetwork,
     propose: ({ answers, facts }) => proposeNodeNetwork(answers.hosts, facts),
     holds: (cidr, { answers, facts }) => cidr === '' || nodeNetworks(answers.hosts, facts).some((network) => network.cidr === cidr),
-    ask: (person, now, { answers, facts }) =>
-      person.choose({
+    ask: (prompter, now, { answers, facts }) =>
+      prompter.choose({
         message: "Where shall the cluster's own traffic go?",
         choices: [
-          { value: '', name: `Where ${usualWay(answers.hosts, facts)}` },
+          { value: '', name: `Where ${defaultNetworkText(answers.hosts, facts)}` },
           ...nodeNetworks(answers.hosts, facts).map(({ cidr, places }) => ({
             value: cidr,
             name: `${cidr} (${[...new Set(places.map((place) => place.interface))].join(', ')})`,
@@ -130,14 +130,14 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
         ],
         default: now,
       }),
-    shown: (cidr, { answers, facts }) => cidr || `where ${usualWay(answers.hosts, facts)}`,
+    shown: (cidr, { answers, facts }) => cidr || `where ${defaultNetworkText(answers.hosts, facts)}`,
     why: (cidr, { answers, facts }) => whyNodeNetwork(cidr, answers.hosts, facts),
   },
   podCidr: {
     title: 'Pod network',
     given: ({ podCidr }) => podCidr,
     propose: (known) => proposeNetworks(known).podCidr,
-    ask: (person, now) => askNetwork(person, { message: 'Network for pods:', now }),
+    ask: (prompter, now) => askNetwork(prompter, { message: 'Network for pods:', now }),
     shown: (cidr) => cidr,
     why: (cidr, { facts }) => whyNetwork(cidr, [...facts.values()]),
   },
@@ -146,7 +146,7 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     given: ({ serviceCidr }) => serviceCidr,
     propose: (known) => proposeNetworks(known).serviceCidr,
     holds: (cidr, { answers }) => !overlaps(cidr, answers.podCidr),
-    ask: (person, now, { answers }) => askNetwork(person, { message: 'Network for services:', now, beside: answers.podCidr }),
+    ask: (prompter, now, { answers }) => askNetwork(prompter, { message: 'Network for services:', now, beside: answers.podCidr }),
     shown: (cidr) => cidr,
     why: (cidr, { facts }) => whyNetwork(cidr, [...facts.values()]),
   },
@@ -154,8 +154,8 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     title: 'Between nodes',
     given: ({ flannel }) => flannel,
     propose: () => 'vxlan',
-    ask: (person, now) =>
-      person.choose({
+    ask: (prompter, now) =>
+      prompter.choose({
         message: 'How shall pods reach pods on other nodes?',
         choices: Object.entries(backends).map(([value, why]) => ({ value, name: `${value}: ${why}` })),
         default: now,
@@ -167,7 +167,7 @@ export const questions: { readonly [K in keyof Answers]: Question<Answers[K]> } 
     title: 'metrics-server',
     given: ({ metricsServer }) => metricsServer,
     propose: () => false,
-    ask: (person, now) => person.confirm({ message: 'Install metrics-server (kubectl top, autoscaling)?', default: now === true }),
+    ask: (prompter, now) => prompter.confirm({ message: 'Install metrics-server (kubectl top, autoscaling)?', default: now === true }),
     shown: (wanted) => (wanted ? 'yes' : 'no'),
     why: () => 'It is what kubectl top and autoscaling need; it can be added later.',
   },
@@ -187,7 +187,7 @@ function proposeNetworks({ answers: { hosts }, facts }: Known): ClusterNetworks 
 
 type Login = 'user' | 'identityFile';
 
-/** The hosts that have a user or a key of their own, which comes before that for all. */
+/** The hosts with their own user or key, which overrides the cluster-wide one. */
 const owners = (field: Login, { answers }: Known): string[] => answers.hosts.filter((host) => host[field] !== undefined).map(keyOf);
 
 function butOwners(field: Login, known: Known): string {
@@ -195,21 +195,21 @@ function butOwners(field: Login, known: Known): string {
   return length === 0 ? '' : ` (${length === 1 ? 'one host has its' : `${length} hosts have their`} own)`;
 }
 
-async function askForOwners(field: Login, person: Person, known: Known): Promise<Partial<Answers>> {
+async function askForOwners(field: Login, prompter: Prompter, known: Known): Promise<Partial<Answers>> {
   const { hosts } = known.answers;
   const own = owners(field, known);
   if (own.length === 0) return {};
   const message = `Also for ${some(own)}, in place of ${own.length === 1 ? 'its' : 'their'} own?`;
-  const forAll = await person.confirm({ message, default: own.length === hosts.length });
+  const forAll = await prompter.confirm({ message, default: own.length === hosts.length });
   return forAll === true ? { hosts: hosts.map((host) => ({ ...host, [field]: undefined })) } : {};
 }
 
 const USUAL = '';
 const OTHER = ' ';
 
-async function askKey(person: Person, now: string | undefined, { home }: Known): Promise<string | Back> {
+async function askKey(prompter: Prompter, now: string | undefined, { home }: Known): Promise<string | Back> {
   for (;;) {
-    const answer = await person.choose({
+    const answer = await prompter.choose({
       message: 'With which key?',
       choices: [
         { value: USUAL, name: 'As ssh does: the agent, then ~/.ssh/id_*' },
@@ -219,24 +219,24 @@ async function askKey(person: Person, now: string | undefined, { home }: Known):
       default: now,
     });
     if (answer !== OTHER) return answer;
-    const path = await person.text({
+    const path = await prompter.text({
       message: 'Path of the private key:',
       hint: 'Tab completes',
-      check: (text) => keyComplaint(text, home),
+      check: (text) => privateKeyProblem(text, home),
       complete: (word) => completePath(word, home),
     });
     if (path !== back) return path;
   }
 }
 
-async function askControlPlanes(person: Person, now: readonly string[] | undefined, known: Known): Promise<readonly string[] | Back> {
+async function askControlPlanes(prompter: Prompter, now: readonly string[] | undefined, known: Known): Promise<readonly string[] | Back> {
   const { answers, facts } = known;
   const counts = possibleCounts(answers.hosts.length);
   for (;;) {
     const count =
       counts.length === 1
         ? '1'
-        : await person.choose({
+        : await prompter.choose({
             message: 'How many control planes?',
             choices: counts.map((one) => ({ value: String(one), name: String(one), description: whyCount(one, answers.hosts.length) })),
             default: String(now?.length),
@@ -250,8 +250,8 @@ async function askControlPlanes(person: Person, now: readonly string[] | undefin
     }));
     const chosen =
       count === '1'
-        ? await person.choose({ message: 'Which host shall be the control plane?', choices, default: proposed[0] })
-        : await person.pick({
+        ? await prompter.choose({ message: 'Which host shall be the control plane?', choices, default: proposed[0] })
+        : await prompter.pick({
             message: `Which ${count} hosts shall be control planes?`,
             choices,
             check: (picked) => (picked.length === Number(count) ? undefined : `${picked.length} are chosen, and it should be ${count}`),
@@ -262,10 +262,10 @@ async function askControlPlanes(person: Person, now: readonly string[] | undefin
 }
 
 function askNetwork(
-  person: Person,
+  prompter: Prompter,
   { message, now, beside }: { message: string; now: string | undefined; beside?: string },
 ): Promise<string | Back> {
-  return person.text({
+  return prompter.text({
     message,
     default: now,
     check: (text) =>
@@ -275,8 +275,8 @@ function askNetwork(
 }
 
 /**
- * The name of the directory that the file will be in, if that says something and no other cluster has its keys there by that name; else one that no other
- * cluster is likely to have.
+ * Suggests the name of the cluster file's directory, unless it is generic or another cluster's state directory has that name. Otherwise
+ * derives a name from the hosts that is unlikely to collide.
  */
 function proposeName({ file, home, answers }: Known): string {
   const directory = dirname(file);

@@ -8,20 +8,20 @@ import { keyOf, type HostEntry } from './hosts-input.ts';
 export interface RoleProposal {
   /** How many hosts are control planes. */
   controlPlanes: number;
-  /** Whether they take ordinary pods too. */
+  /** Whether control plane nodes also run workloads. */
   shared: boolean;
   /** Why, as sentences. */
   why: readonly string[];
 }
 
-/** From this many hosts on, two may be down at once often enough. */
+/** With this many hosts, two simultaneous failures are likely enough to need five control planes. */
 const LARGE = 20;
 
 /** How many control planes a cluster of this many hosts should have; `wanted` overrides the number. */
 export function proposeRoles(hosts: number, wanted?: number): RoleProposal {
   const controlPlanes = wanted ?? (hosts < 3 ? 1 : hosts < LARGE ? 3 : 5);
   const workers = hosts - controlPlanes;
-  // With fewer than two hosts of their own, ordinary pods would have no second place to go.
+  // With fewer than two dedicated workers, workloads would have no other node to move to.
   const shared = workers < 2;
   return { controlPlanes, shared, why: [whyCount(controlPlanes, hosts), whyShared(shared, { controlPlanes, workers })] };
 }
@@ -55,7 +55,7 @@ export function assignRoles(
   return new Map(hosts.map((host) => [host, chosen.has(host) ? (shared ? ['control-plane', 'worker'] : ['control-plane']) : ['worker']]));
 }
 
-/** Whether control planes take ordinary pods; `listed`: only those that the host list also makes workers. */
+/** Whether control plane nodes run workloads. `listed`: only those that the host list also makes workers. */
 export type Sharing = boolean | 'listed';
 
 interface RoleAnswers {
@@ -72,7 +72,7 @@ const isSameSet = (a: readonly string[], b: readonly string[]): boolean => a.len
 export const followsHostList = ({ hosts, controlPlanes }: Omit<RoleAnswers, 'shared'>): boolean =>
   isSameSet(listedAs(hosts, 'control-plane'), controlPlanes);
 
-/** As the host list has it, unless that leaves no host for ordinary pods. */
+/** Follows the host list, unless that leaves no host for workloads. */
 export function proposeSharing({ hosts, controlPlanes }: Omit<RoleAnswers, 'shared'>): Sharing {
   const workers = new Set(listedAs(hosts, 'worker'));
   if (workers.size === 0 || !followsHostList({ hosts, controlPlanes })) return proposeRoles(hosts.length, controlPlanes.length).shared;
@@ -99,16 +99,16 @@ export function rolesOf({ hosts, controlPlanes, shared }: RoleAnswers): Map<stri
   );
 }
 
-/** Memory for the API server and etcd with some air; below this a host comes last. */
+/** Enough memory for the API server and etcd, with some headroom. Smaller hosts are chosen last. */
 const ENOUGH = 1.4 * 2 ** 30;
 
-/** What --control-planes says: how many, or which. */
+/** The value of --control-planes: a number, or hosts. */
 type Wish = number | readonly string[] | undefined;
 
 /**
- * Who is a control plane: as `wanted` says (a number, or the hosts by address or name), else as the file says that the hosts came from, else the usual
- * number of hosts, in the order given; those that are too small or could not be looked at come last. A wish that does not fit the hosts is
- * passed over, as they may still change: see checkControlPlanes.
+ * Suggests the control plane hosts. It follows `wish` (a number, or hosts by address or name), else the roles in the host list, else takes
+ * the usual number of hosts in the given order. Hosts that are too small or were not checked come last. A `wish` that does not fit the
+ * hosts is ignored, because they may still change: see checkControlPlanes.
  */
 export function proposeControlPlanes(hosts: readonly HostEntry[], facts: ReadonlyMap<string, Facts>, wish?: Wish): string[] {
   const wanted = wishFault(hosts, wish) === undefined ? wish : undefined;
@@ -124,7 +124,7 @@ export function proposeControlPlanes(hosts: readonly HostEntry[], facts: Readonl
   return hosts.filter((host) => chosen.has(host)).map(keyOf);
 }
 
-/** Throws CONTROL_PLANES_INVALID (usage) when these hosts cannot give the control planes that are wanted. */
+/** Throws CONTROL_PLANES_INVALID (usage) if --control-planes does not fit these hosts. */
 export function checkControlPlanes(hosts: readonly HostEntry[], wanted: Wish): void {
   const fault = wishFault(hosts, wanted);
   if (fault !== undefined) throw fault;

@@ -2,18 +2,18 @@ import type { Cluster, Host } from '../../config/cluster.ts';
 import type { SecretQuestion } from '../../remote/target.ts';
 import type { Probe, ProbeResult } from './probe.ts';
 
-/** What is known of a host; nothing yet while it is being looked at. */
+/** The result for a host; undefined while it is being checked. */
 export type Seen = ProbeResult | undefined;
 
-/** The looking at hosts that goes on while questions are asked. */
+/** Checks hosts in the background while the wizard asks questions. */
 export interface Survey {
-  /** These are the hosts now. Those that would be reached in the same way as before are not looked at again; the others are forgotten. */
+  /** Sets the current hosts. Results are kept for hosts whose address and SSH settings are unchanged, and discarded for the others. */
   follow(cluster: Cluster): void;
-  /** Looks at some hosts again. */
+  /** Checks these hosts again. */
   again(hosts: readonly string[]): void;
   /** In the order of the cluster. */
   results(): ReadonlyMap<string, Seen>;
-  /** Resolves when nothing is being looked at; rejects with what the probe was interrupted by. */
+  /** Resolves when no check is running. Rejects if the probe was interrupted. */
   settled(): Promise<void>;
   onChange(callback: () => void): () => void;
 }
@@ -21,11 +21,11 @@ export interface Survey {
 export interface SurveyOptions {
   probe: Probe;
   signal: AbortSignal;
-  /** Keys that a person has confirmed, as keyId gives them. */
+  /** Host keys that the user has confirmed, as returned by keyId. */
   accepted: ReadonlySet<string>;
-  /** Passwords and passphrases that a person has typed. */
+  /** Passwords and passphrases that the user has typed. */
   secret(question: SecretQuestion): string | undefined;
-  /** What `secret` gave for this question has not let us in. */
+  /** Called when the secret for this question did not work. */
   refused(question: SecretQuestion): void;
 }
 
@@ -57,7 +57,7 @@ export function createSurvey({ probe, signal, accepted, secret, refused }: Surve
         changed();
       },
     );
-    // Whoever waits hears of it; until then it is no unhandled rejection.
+    // `settled` reports the error. Until then, avoid an unhandled rejection.
     done.catch(() => {});
     for (const [host, mine] of started) {
       mine.done = done;

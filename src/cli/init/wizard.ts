@@ -7,10 +7,10 @@ export interface Wizard {
   options: InitOptions;
   io: Io;
   paint: Paint;
-  /** A line on standard error. */
+  /** Prints a line on standard error. */
   say(text: string): void;
   /** The home directory. */
   home: string;
-  /** Where the file will be, absolute. */
+  /** The absolute path of the cluster file to be written. */
   file: string;
 }

@@ -2,16 +2,19 @@ import type { Io } from '../io.ts';
 import { phaseRenderer } from './phases.ts';
 import { plainRenderer } from './plain.ts';
 import type { Renderer } from './renderer.ts';
-import { steadyRenderer } from './steady.ts';
+import { fallbackRenderer } from './fallback.ts';
 
-/** Progress that is redrawn in a terminal, and otherwise a line for each phase; with `verbose`, for each step. If it fails, `onFault` is called and step lines follow. */
+/**
+ * Chooses the progress display: a redrawn task list in a terminal, otherwise a line for each phase, or with `verbose` a line for each step.
+ * If the display fails, `onFault` is called and step lines take over.
+ */
 export async function createRenderer(
   io: Pick<Io, 'stderr' | 'animated' | 'color'>,
   { verbose, onFault }: { verbose: boolean; onFault: (message: string) => void },
 ): Promise<Renderer> {
   const plain = (): Renderer => plainRenderer(io.stderr, { verbose });
   const steady = (display: Renderer): Renderer =>
-    steadyRenderer(display, { otherwise: plain(), onFault: (error) => onFault(String(error instanceof Error ? error.stack : error)) });
+    fallbackRenderer(display, { otherwise: plain(), onFault: (error) => onFault(String(error instanceof Error ? error.stack : error)) });
   if (verbose) return steady(plain());
   if (!io.animated) return steady(phaseRenderer(io.stderr));
   const { terminalRenderer } = await import('./terminal.ts');

@@ -6,17 +6,17 @@ import { emptyLine, screen } from '../writer.ts';
 
 export interface FetchProgress {
   onProgress(event: ArtifactProgress): void;
-  /** Of something that is not an artefact: `writing prod.bundle: 12.4 of 412.0 MB`. */
+  /** Shows progress that is not about an artifact: `writing prod.bundle: 12.4 of 412.0 MB`. */
   say(text: string): void;
-  /** Leaves the terminal as a person expects it. */
+  /** Clears the progress line. */
   end(): void;
 }
 
 const REDRAW_MS = 100;
-/** Often enough to see that it goes on, seldom enough for a log. */
+/** Often enough to show progress, and rarely enough for a log. */
 const LINE_MS = 5_000;
 
-/** How far fetching is: one line that is redrawn at a terminal; elsewhere lines, a few for each artefact. */
+/** Shows download progress: one redrawn line in a terminal, otherwise a few lines for each artifact. */
 export function fetchProgress({ stderr, animated }: Pick<Io, 'stderr' | 'animated'>): FetchProgress {
   const active = new Map<string, string>();
   const written = new Map<string, number>();
@@ -36,14 +36,14 @@ export function fetchProgress({ stderr, animated }: Pick<Io, 'stderr' | 'animate
   };
   return {
     onProgress(event) {
-      const { name, version, arch } = event.artefact;
+      const { name, version, arch } = event.artifact;
       const key = `${name} ${version} ${arch}`;
       const text = progressText(event);
       if (event.state === 'finished') active.delete(key);
       else active.set(key, text);
-      // Something to know of what is here now stays to be read.
+      // Details about a finished artifact stay on the screen.
       if (event.state === 'finished' && event.detail && animated) stderr.write(`${emptyLine}${text}\n`);
-      // What begins without a sign of life in between is seen when it ends.
+      // Without a terminal the start is not printed, so a quick download gets only its final line.
       if (event.state !== 'started' || animated) show(key, text, event.state === 'finished');
     },
     say: (text) => show('', text, false),
@@ -53,7 +53,7 @@ export function fetchProgress({ stderr, animated }: Pick<Io, 'stderr' | 'animate
   };
 }
 
-/** Writes what a source warns of, in the place of a line that is being redrawn. */
+/** Prints a source's warning, clearing the progress line first. */
 export function fetchWarning({ stderr, animated }: Pick<Io, 'stderr' | 'animated'>): OnWarning {
   return ({ message, hint }) => void stderr.write(`${animated ? emptyLine : ''}warning: ${message} (${hint})\n`);
 }

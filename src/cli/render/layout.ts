@@ -46,7 +46,10 @@ export const icon = (state: TaskStatus['state'], paint: Paint): string => paint(
 const HOST_LINES = 4;
 /** The width of an icon with its space, of an indentation, and of the gap between columns. */
 const GAP = 2;
-/** The narrowest supported terminal. A shrinking window wraps longer lines before it reports its new size, which would leave fragments of the last frame. */
+/**
+ * The narrowest supported terminal. A shrinking window wraps longer lines before it reports its new size, which would leave fragments of
+ * the last frame.
+ */
 const REDRAWN_COLUMNS = 60;
 
 /** Fits the texts of a view to the terminal. */

@@ -47,7 +47,7 @@ export function plainRenderer(out: Writable, options: { verbose: boolean }): Ren
   };
 }
 
-/** Every file of forty would be noise; the log has them. */
+/** A line for each of dozens of files would be noise. The log has them all. */
 function isWorthALine(kind: string): boolean {
   return ['unit', 'package', 'script', 'wait', 'local', 'user'].includes(kind);
 }

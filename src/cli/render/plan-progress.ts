@@ -1,7 +1,7 @@
 import { groupBy } from '../../base/group.ts';
 import { andMore, count } from '../../base/words.ts';
 import type { EngineEvent, StepName } from '../../engine/events.ts';
-import { expectationOf } from '../../engine/expectation.ts';
+import { estimateDuration } from '../../engine/expectation.ts';
 import { hostsOf, type Plan } from '../../engine/plan.ts';
 import { OPERATOR } from '../../engine/step.ts';
 import { roughly, seconds } from '../style.ts';
@@ -93,7 +93,7 @@ export function planProgress(plan: Plan): StageProgress {
     return `${done === plan.steps.length ? '' : `${done} of `}${plan.steps.length} steps`;
   };
 
-  const estimate = expectationOf(plan);
+  const estimate = estimateDuration(plan);
   const timeLeft = (): string => {
     const left = estimate.left((id) => endedSteps.has(id));
     const pace = ((performance.now() - start) / 1000 + ESTIMATE_WEIGHT) / (estimate.all - left + ESTIMATE_WEIGHT);

@@ -1,17 +1,17 @@
 import type { EngineEvent } from '../../engine/events.ts';
 
-/** Shows a run while it happens. Only what a person needs; everything else is in the log. */
+/** Shows the progress of a run. It prints only what the user needs, and the log has the rest. */
 export interface Renderer {
   handle(event: EngineEvent): void;
-  /** The work was asked to stop where it is safe: says so at once. */
+  /** Reports immediately that the run will stop at the next safe point. */
   stopping(): void;
-  /** Leaves the terminal to somebody else: a question, a plan. Whatever comes next is drawn below. */
+  /** Pauses the display so that a prompt or a plan can be printed. Later progress is drawn below it. */
   settle(): Promise<void>;
-  /** Ends the display; nothing of it is drawn over afterwards. */
+  /** Ends the display. Its output is not redrawn afterwards. */
   stop(): Promise<void>;
 }
 
-/** Counts the steps that are under way, from what is told of them. */
+/** Counts the running steps from their events. */
 export function runningSteps(): { handle(event: EngineEvent): void; count(): number } {
   const running = new Set<string>();
   return {
@@ -23,7 +23,7 @@ export function runningSteps(): { handle(event: EngineEvent): void; count(): num
   };
 }
 
-/** The answer to the first Ctrl-C. */
+/** The message for the first Ctrl-C. */
 export function stoppingText(running: number): string {
   const steps = running === 0 ? 'Stopping' : `Finishing ${running === 1 ? 'the running step' : `${running} running steps`}`;
   return `${steps}; Ctrl-C again to exit now.`;

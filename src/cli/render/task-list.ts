@@ -10,7 +10,7 @@ import {
 } from 'listr2';
 import type { Paint } from '../style.ts';
 import { icon, layOut, type TaskText, type View } from './layout.ts';
-import type { Place } from './place.ts';
+import type { Place } from './redraw-area.ts';
 
 /** Frames are drawn on a timer, so their cost does not grow with the number of events. */
 const FRAME_MS = 100;

@@ -4,7 +4,7 @@ import type { Plan } from '../../engine/plan.ts';
 import { painter } from '../style.ts';
 import { shown } from '../writer.ts';
 import type { View } from './layout.ts';
-import { placeOn } from './place.ts';
+import { redrawAreaOn } from './redraw-area.ts';
 import { planProgress } from './plan-progress.ts';
 import { runningSteps, stoppingText, type Renderer } from './renderer.ts';
 import { briefProgress, gatherProgress, verifyProgress, type StageProgress } from './stages.ts';
@@ -15,7 +15,7 @@ const BRIEF_TITLES = { check: 'Checking', lock: 'Taking the locks' } as const;
 /** Shows each stage of a run as a task list that is redrawn in place. */
 export function terminalRenderer(out: Writable, options: { color: boolean }): Renderer {
   const paint = painter(options.color);
-  const place = placeOn(out);
+  const place = redrawAreaOn(out);
   const running = runningSteps();
   let verb = '';
   let hosts: readonly string[] = [];

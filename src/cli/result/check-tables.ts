@@ -1,10 +1,10 @@
 import { checkCode } from '../../checks/check.ts';
 import { preflightChecks } from '../../checks/preflight/index.ts';
 import { upgradeChecks } from '../../checks/upgrade/index.ts';
-import { verifyChecks } from '../../checks/verify/index.ts';
+import { verifyChecks } from '../../providers/index.ts';
 import { codeCell } from './error-code.ts';
 
-/** The tables of docs/errors.md that follow from the checks, by name. */
+/** The tables of docs/errors.md that are generated from the checks, by name. */
 export function checkTables(): Record<'preflight' | 'upgrade' | 'verify', string> {
   return {
     preflight: table('PREFLIGHT', preflightChecks),

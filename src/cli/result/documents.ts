@@ -3,8 +3,8 @@ import { API_VERSION } from '../../base/api-version.ts';
 import { planSchema } from '../../verbs/plan-schema.ts';
 
 /**
- * What -o json and -o yaml print, by kind: the source of schema/v1. The compiler holds what commands print against it, and a test what they really
- * printed.
+ * The documents that -o json and -o yaml print, by kind. schema/v1 is generated from them. The compiler checks the commands' types against
+ * them, and a test checks their actual output.
  */
 
 const text = z.string();
@@ -45,6 +45,18 @@ const drift = z.strictObject({
   step: text.describe('Id of the step that would repair it, as in a plan.'),
   found: text.describe('The drift that was found.'),
   repair: text.describe('What slipway repair does about it.'),
+});
+
+const addon = z.strictObject({
+  name: text,
+  source: z.enum(['built-in', 'manifests', 'kustomize', 'chart']),
+  state: z
+    .enum(['healthy', 'unhealthy', 'failed', 'not-installed', 'removed'])
+    .describe('failed: its last change did not complete. removed: it has left the cluster file, and still has objects.'),
+  objects: z.number().describe('How many objects its inventory lists.'),
+  chart: text.optional().describe('Name and version of the installed chart.'),
+  problem: text.optional().describe('What is wrong.'),
+  next: text.optional().describe('What to do about it.'),
 });
 
 const hostStatus = z.strictObject({
@@ -94,13 +106,13 @@ const check = z.strictObject({
     .describe('The findings behind the message, when the check does not pass.'),
 });
 
-const artefact = {
+const artifact = {
   name: text,
   version: text,
-  arch: z.enum(['amd64', 'arm64']),
+  arch: z.enum(['amd64', 'arm64', 'all']),
   files: z.record(text, text).readonly().describe('sha256 of each file, by name.'),
 };
-const locked = z.strictObject({ ...artefact, source: text.describe('Where the bytes came from.') });
+const locked = z.strictObject({ ...artifact, source: text.describe('Where the bytes came from.') });
 
 interface Field {
   path: string;
@@ -121,7 +133,7 @@ const field = {
 };
 const inner: z.ZodType<Field> = z.strictObject({ ...field, fields: z.lazy(() => many(inner)) });
 
-/** Each with one sentence that says whose it is. */
+/** Each document has a one-sentence description that names its command. */
 export const documents = {
   Error: kind('Error', {
     error: cause.extend({
@@ -178,6 +190,7 @@ export const documents = {
       }),
     ).describe('Problems, with causes before their effects.'),
     hosts: many(hostStatus),
+    addons: many(addon).optional().describe('Missing if the API does not respond.'),
     backups: z
       .strictObject({
         last: z.strictObject({ host: text, time: when('When it was made'), bytes: z.int(), path: text }).optional(),
@@ -268,6 +281,10 @@ export const documents = {
     unread: many(z.strictObject({ host: text, message: text })).describe('Hosts that could not be read, and why.'),
   }).describe('slipway certs status: every certificate as found on its host.'),
 
+  AddonList: kind('AddonList', {
+    addons: many(addon).describe('Those of the cluster file, then removed ones that still have objects.'),
+  }).describe('slipway addons list: the add-ons and their health.'),
+
   UserList: kind('UserList', {
     users: many(
       z.strictObject({
@@ -288,7 +305,7 @@ export const documents = {
     cache: text.describe('The directory of the cache.'),
     artifacts: many(
       z.strictObject({
-        ...artefact,
+        ...artifact,
         source: text.optional().describe('Where the bytes come from; missing while unknown.'),
         digest: sha256.optional().describe('sha256 over all files, used to check that a host has them.'),
         size: z.int().optional().describe('Bytes; missing when it is not in the cache.'),
@@ -301,7 +318,7 @@ export const documents = {
   ArtifactLock: kind('ArtifactLock', {
     path: text,
     artifacts: many(locked),
-    changes: many(z.strictObject({ change: z.enum(['added', 'changed']), name: text, version: text, arch: artefact.arch })).describe(
+    changes: many(z.strictObject({ change: z.enum(['added', 'changed']), name: text, version: text, arch: artifact.arch })).describe(
       'Compared with the previous lock file.',
     ),
   }).describe('slipway artifacts lock: the current contents of cluster.lock.'),
@@ -402,7 +419,7 @@ export type Document = { [K in DocumentKind]: z.output<(typeof documents)[K]> }[
 export const schemaFileOf = (name: DocumentKind): string =>
   `schema/v1/${name.replaceAll(/(?<=[a-z])[A-Z]/g, (letter) => `-${letter}`).toLowerCase()}.json`;
 
-/** The text of a file in schema/v1: JSON Schema, draft 2020-12. A reader must expect fields that came later. */
+/** The contents of a file in schema/v1 (JSON Schema, draft 2020-12). It allows additional fields, which later versions may add. */
 export function schemaText(name: DocumentKind): string {
   const { $schema, ...shape } = z.toJSONSchema(documents[name], { override: ({ jsonSchema }) => openEnded(jsonSchema) });
   return `${JSON.stringify({ $schema, title: `Slipway ${name}, version 1`, ...shape }, null, 2)}\n`;
@@ -410,6 +427,6 @@ export function schemaText(name: DocumentKind): string {
 
 function openEnded(schema: { additionalProperties?: unknown; readOnly?: unknown }): void {
   if (schema.additionalProperties === false) delete schema.additionalProperties;
-  // How the program treats it is no business of a reader.
+  // readOnly comes from the TypeScript types and is irrelevant to consumers.
   delete schema.readOnly;
 }

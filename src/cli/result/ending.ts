@@ -3,7 +3,7 @@ import { count, list } from '../../base/words.ts';
 import type { Finish } from '../../engine/pipeline.ts';
 import type { Carried } from '../../verbs/run.ts';
 import type { GlobalOptions } from '../commands/options.ts';
-import { lastWords, type Io } from '../io.ts';
+import { printClosingMessage, type Io } from '../io.ts';
 import type { CommandSession } from '../run/session.ts';
 import { seconds } from '../style.ts';
 import type { Document } from './documents.ts';
@@ -14,13 +14,16 @@ export interface Ending {
   finish: Finish & Partial<Pick<Carried, 'without'>>;
   options: Pick<GlobalOptions, 'output'>;
   io: Io;
-  /** How many steps the cluster file wants besides, where the verb leaves them to apply. */
+  /** The number of other steps that the cluster file requires, if this command leaves them to apply. */
   pending?: number;
-  /** Of a rotation that is not over. */
+  /** What an unfinished rotation is waiting for. */
   waitsFor?: Extract<Document, { kind: 'Run' }>['waitsFor'];
 }
 
-/** The end of every command that changes hosts: its last words, with how long it took; the same for programs; its exit code. */
+/**
+ * Finishes a command that changes hosts: prints the closing message with the duration, prints the Run document if requested, and returns
+ * the exit code.
+ */
 export async function ending(
   session: CommandSession,
   { finish, options, io, pending, waitsFor }: Ending,
@@ -38,13 +41,13 @@ export async function ending(
     io.stdout.write(asDocument(options.output, run));
   }
   if (finish.kind === 'declined') return exitCodes.aborted;
-  lastWords(io, `${words(seconds(ms))}\n`);
-  if (pending) lastWords(io, `The cluster file requires ${count(pending, 'more step')}: run slipway apply.\n`);
+  printClosingMessage(io, `${words(seconds(ms))}\n`);
+  if (pending) printClosingMessage(io, `The cluster file requires ${count(pending, 'more step')}: run slipway apply.\n`);
   return exitCodes.ok;
 }
 
-/** The last words of a run that has left something out, and so cannot speak for the whole cluster. Undefined: it has not. */
-export function inPart({ kind, without }: Carried, took: string): string | undefined {
+/** The closing message of a run that skipped something, and so cannot vouch for the whole cluster. Undefined if nothing was skipped. */
+export function partialRunMessage({ kind, without }: Carried, took: string): string | undefined {
   if (without.length === 0) return undefined;
   return `${kind === 'unchanged' ? `Nothing else to change (${took})` : `Done in ${took}`}. Skipped: ${list(without)}.`;
 }

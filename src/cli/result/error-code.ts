@@ -13,7 +13,7 @@ export const codeCell = (code: string): string => `<a id="${code}"></a>\`${code}
 export const rowsIn = (page: string): Map<string, string[]> =>
   new Map([...page.matchAll(/^\| <a id="([A-Z_]+)"><\/a>`\1` \| (.*) \|$/gm)].map(([, code, cells]) => [code!, cells!.split(' | ')]));
 
-/** What docs/errors.md says of a code. Throws ERROR_UNKNOWN (usage). */
+/** Looks up a code in docs/errors.md. Throws ERROR_UNKNOWN (usage). */
 export function explainCode(code: string): CodeHelp {
   const rows = rowsIn(packageText('docs/errors.md'));
   const row = rows.get(code);
@@ -26,7 +26,7 @@ export function explainCode(code: string): CodeHelp {
     });
   }
   const text = (cell: string | undefined): string | undefined => cell?.replaceAll(/\[([^[\]]*)\]\([^()]*\)/g, '$1').replaceAll('`', '');
-  // Checks have their title alone: what was found, and the way out, stands in the error itself.
+  // The row of a check has only its title. The finding and the fix are in the error itself.
   const [exit, means, next] = row.length === 1 ? [undefined, ...row] : row;
   return { apiVersion: API_VERSION, kind: 'ErrorCode', code, exit, means: text(means)!, next: text(next) };
 }

@@ -5,7 +5,7 @@ import { exitCodeFor } from './error-text.ts';
 
 export type ErrorDocument = Extract<Document, { kind: 'Error' }>;
 
-/** The same as errorText, for programs. */
+/** The machine-readable equivalent of errorText. */
 export function errorDocument(error: unknown, log: string | undefined): ErrorDocument {
   const errors = error instanceof SlipwayErrors ? error.errors.map(described) : undefined;
   const about = isSlipwayError(error) ? described(error) : { code: 'BUG', message: messageOf(error), where: {} };

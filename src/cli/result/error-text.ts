@@ -5,7 +5,7 @@ import { exitCodeOf } from './exit-code.ts';
 import type { Paint } from '../style.ts';
 import { continued } from '../writer.ts';
 
-/** An error as it is told: an interrupt, and what the system refused and nobody expected, are no mistake of the program. */
+/** Wraps interrupts and unexpected operating system errors in a SlipwayError, so that they are not reported as bugs. */
 export function told(error: unknown): unknown {
   if (isAbort(error))
     return new SlipwayError('interrupted', { code: 'ABORTED', category: 'aborted', cause: error, hint: 'run the same command again' });
@@ -19,7 +19,10 @@ export function told(error: unknown): unknown {
   });
 }
 
-/** What happened, where, why, what next: as text for a person, whose terminal has so many columns. Equal errors of many hosts are one. */
+/**
+ * Formats an error for a terminal of the given width: what happened, where, why, and what to do next. Identical errors from several hosts
+ * are grouped.
+ */
 export function errorText(error: unknown, paint: Paint, columns = Infinity): string {
   if (!isSlipwayError(error)) {
     const stack =
@@ -46,8 +49,8 @@ function withoutHost(error: SlipwayError): string {
   return error.where.host ? error.message.replaceAll(error.where.host, '*') : error.message;
 }
 
-/** What names the host ahead of a message; nothing where the message does. */
-export const hostBefore = (message: string, host: string | undefined): string => (host && !message.includes(host) ? `${host}: ` : '');
+/** The `HOST: ` prefix for a message; empty if the message already names the host. */
+export const hostPrefix = (message: string, host: string | undefined): string => (host && !message.includes(host) ? `${host}: ` : '');
 
 function one(error: SlipwayError, hosts: readonly string[], { paint, columns }: { paint: Paint; columns: number }): string {
   const { file, line, column, host } = error.where;
@@ -56,7 +59,7 @@ function one(error: SlipwayError, hosts: readonly string[], { paint, columns }: 
   const named =
     hosts.length > 1
       ? `${hosts.length} hosts (${hosts.slice(0, 8).join(', ')}${hosts.length > 8 ? ', ...' : ''}): `
-      : hostBefore(error.message, host);
+      : hostPrefix(error.message, host);
   const lines = [`${paint('red', 'error')} ${position}${named}${continued(error.message)} ${paint('dim', `[${error.code}]`)}`];
   lines.push(...excerpt(error, Math.min(WIDEST, columns - margin.length)).map((text) => paint('dim', `${margin}${text}`)));
   if (error.evidence) lines.push(...error.evidence.split('\n').map((text) => paint('dim', `${margin}${text}`)));
@@ -69,15 +72,15 @@ const WIDEST = 100;
 const margin = '    | ';
 
 /**
- * The line that an error is about, and below it a mark where it begins. Nothing where the file is another one by now, or none; nor of a manifest, of which
- * any line may be a secret.
+ * The source line of an error, with a caret below its column. Empty if the file no longer has that line or is missing, and for manifests,
+ * in which any line may be a secret.
  */
 function excerpt({ code, where: { file, line, column = 1 } }: SlipwayError, room: number): string[] {
   if (file === undefined || line === undefined || code === 'MANIFEST_INVALID' || code === 'MANIFEST_TOO_LARGE') return [];
   try {
     const text = readFileSync(file, 'utf8').split(/\r?\n/)[line - 1];
     if (text === undefined || text.trim() === '') return [];
-    // What is left of a secret in a part of the line is not known for one.
+    // Truncating the line could split a secret, which redaction would then miss.
     if (text.length > room && redact(text) !== text) return [];
     const from = Math.max(0, Math.min(column - Math.trunc(room / 2), text.length - room));
     return [text.slice(from, from + room).replaceAll('\t', ' '), `${' '.repeat(column - 1 - from)}^`];

@@ -12,13 +12,13 @@ export interface Result {
   data: ResultDocument;
 }
 
-/** The result of a reading command, in the form that was asked for. */
+/** The result of a read-only command, in the requested output format. */
 export function formatted(output: 'text' | Form, result: Result): string {
   return output === 'text' ? `${result.text()}\n` : asDocument(output, result.data);
 }
 
-/** Any data, for programs. */
-export const asDocument = (form: Form, data: unknown): string => document(forms[form].whole(told(data)));
+/** Serializes any data as JSON or YAML, with secrets redacted. */
+export const asDocument = (form: Form, data: unknown): string => document(forms[form].whole(redactedData(data)));
 
 /** A document whose last field is a list that grows with the hosts. */
 export interface LongDocument {
@@ -26,21 +26,21 @@ export interface LongDocument {
   head: object;
   field: string;
   items: Iterable<unknown> | AsyncIterable<unknown>;
-  /** The data has a digest: not a character of it may change. */
+  /** Disables redaction, because the data has a digest and must not change. */
   exact?: boolean;
 }
 
-/** Characters: a part has so many, and the rest of its last item. */
+/** The size of a part in characters. A part runs over to the end of its last item. */
 const PART = 64 * 1024;
 
-/** The text of such a document, which is never whole in memory. It is not `shown` yet. */
+/** Streams the text of a LongDocument, which is never held in memory as a whole. The text has not passed through `shown` yet. */
 export async function* partsOf(form: Form, { head, field, items, exact = false }: LongDocument): AsyncGenerator<string> {
-  const tell = exact ? plain : told;
+  const prepare = exact ? plain : redactedData;
   const { whole, item, none, first, between, last } = forms[form];
-  let text = whole(tell({ ...head, [field]: [] })).slice(0, -none.length);
+  let text = whole(prepare({ ...head, [field]: [] })).slice(0, -none.length);
   let count = 0;
   for await (const one of items) {
-    text += (count++ === 0 ? first : between) + item(tell(one));
+    text += (count++ === 0 ? first : between) + item(prepare(one));
     if (text.length < PART) continue;
     yield text;
     text = '';
@@ -48,12 +48,14 @@ export async function* partsOf(form: Form, { head, field, items, exact = false }
   yield text + (count === 0 ? none : last);
 }
 
-/** Writes such a document for programs. */
+/** Prints a LongDocument as JSON or YAML. */
 export async function printLong(out: Writable, form: Form, data: LongDocument): Promise<void> {
   for await (const part of partsOf(form, data)) out.write(document(part));
 }
 
-/** `none` ends a document whose last field is an empty list; the others stand before, between and behind the items of that list. */
+/**
+ * `none` ends a document whose last field is an empty list. `first`, `between` and `last` go before, between and after the list's items.
+ */
 const forms = {
   json: {
     whole: (data: unknown) => `${JSON.stringify(data, null, 2)}\n`,
@@ -67,37 +69,41 @@ const forms = {
   },
 };
 
-/** Also for YAML, what is undefined is missing, and what is there twice is no alias. */
+/** A JSON round trip, so that YAML also omits undefined values and uses no aliases for repeated ones. */
 const plain = (data: unknown): unknown => JSON.parse(JSON.stringify(data));
 
-const told = (data: unknown): unknown => mapTexts(plain(data), inDocument);
+const redactedData = (data: unknown): unknown => mapTexts(plain(data), inDocument);
 
-/** A secret can stand in what a host said. A name or a version is no such text, though somebody's password may be the same word. */
+/**
+ * Redacts free text, since host output can contain a secret. Names and versions are kept, even if a password happens to be the same word.
+ */
 const inDocument = (text: string, field: string): string => (/\s/.test(text) || FREE_TEXTS.has(field) ? redact(text) : text);
 
-/** Fields for what anybody said, be it one word. */
+/** Fields that hold free text, even if it is a single word. */
 const FREE_TEXTS = new Set(['message', 'hint', 'evidence']);
 
-/** Fields that programs go by: words of ours, and names. */
+/** Fields that programs rely on: Slipway's keywords, and names. */
 const NAMES = new Set([
   ...['apiVersion', 'kind', 'code', 'error', 'verb', 'stage', 'ok', 'result', 'time', 'run', 'digest', 'kubernetes'],
   ...['cluster', 'file', 'host', 'hosts', 'unseen', 'name', 'address', 'roles', 'id', 'phase', 'needs', 'after'],
 ]);
 
-/** For what is kept and handed on, which is stricter than a document: only a name in a field for names is spared. */
+/** Redacts data that is stored or shared. Stricter than for documents: only a plain name in one of the NAMES fields is exempt. */
 export const withoutSecrets = <T>(data: T): T =>
   mapTexts(data, (text, field) => (NAMES.has(field) && /^[\w./:-]+$/.test(text) ? text : redact(text))) as T;
 
-/** A text or data as a file for somebody else. Secrets are looked for in the texts of data: in their JSON, a quote could be taken out with one. */
-export const handedOn = (content: string | object): string =>
+/**
+ * Redacts text or data for a file that is shared. Data is redacted before it is serialized, because redacting JSON could remove a quote.
+ */
+export const redactedFile = (content: string | object): string =>
   escaped(typeof content === 'string' ? redact(content) : `${JSON.stringify(withoutSecrets(content), null, 2)}\n`);
 
-/** What happened, as a line of a log or of the events. */
+/** One line of a log or of the event stream. */
 export function jsonLine(entry: object): string {
   return escaped(`${JSON.stringify({ time: new Date().toISOString(), ...withoutSecrets(entry) })}\n`);
 }
 
-/** Control characters are escaped when the document is written, which means the same only between double quotes. */
+/** Double-quotes strings with control characters. They are escaped on output, and YAML interprets escapes only in double quotes. */
 function yaml(data: unknown): string {
   const result = new Document(data);
   visit(result, {

@@ -1,7 +1,7 @@
 import Handlebars from 'handlebars';
 import { ownVersion, packageText } from '../../base/package-root.ts';
 
-/** One page for people who were not there: it asks for nothing from elsewhere, and runs no script. What hosts said is text in it. */
+/** Renders a self-contained HTML report, with no external resources and no scripts. Host output is escaped. */
 export function htmlPage(template: 'run' | 'verify', data: Readonly<Record<string, unknown>>): string {
   const handlebars = Handlebars.create();
   handlebars.registerPartial('style', packageText('templates/report/style.css.hbs'));

@@ -3,10 +3,10 @@ import type { NetworkReport } from '../../verbs/verify-network.ts';
 import { seconds, table, type Paint } from '../style.ts';
 import { continued } from '../writer.ts';
 
-/** More hosts than that make no table that a terminal can show: then only those with trouble are in it. */
+/** With more hosts the matrix would not fit a terminal, so it shows only the hosts with problems. */
 const WIDE = 12;
 
-/** One matrix, who reaches whom, and below it what is wrong and what to do. */
+/** A connectivity matrix, followed by the problems and their fixes. */
 export function networkText(report: NetworkReport, paint: Paint): string {
   const cells = new Map(report.pairs.map((pair) => [`${pair.from} ${pair.to}`, cellOf(pair)]));
   const troubled = report.pairs.filter(({ from, to }) => cells.get(`${from} ${to}`) !== 'ok');
@@ -50,7 +50,7 @@ function skew(ms: number | undefined): string {
   return `${tenths > 0 ? '+' : ''}${(tenths / 10 + 0).toFixed(1)} s`;
 }
 
-/** After the columns were made: escape sequences have no width. */
+/** Adds color after the table is laid out, so that escape sequences do not affect the column widths. */
 function colored(matrix: string, paint: Paint): string {
   return matrix
     .replace(/(?<= )(?:(?:tcp|udp)\/\d+,?)+/g, (blocked) => paint('red', blocked))

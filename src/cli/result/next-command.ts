@@ -4,7 +4,7 @@ import type { GlobalOptions } from '../commands/options.ts';
 type Scope = Pick<GlobalOptions, 'file'> &
   Partial<Pick<GlobalOptions, 'limit' | 'skipPhase' | 'skipCheck' | 'skipUnreachable' | 'acceptOutage' | 'deleteData'>>;
 
-/** A command to be pasted, for this cluster and this part of it, and no other. `words`: those behind `slipway`. */
+/** A command that the user can paste, with the same cluster file and scope as this run. `words` are the words after `slipway`. */
 export function nextCommand(
   words: readonly string[],
   { file, limit = [], skipPhase = [], skipCheck = [], skipUnreachable, acceptOutage, deleteData }: Scope,

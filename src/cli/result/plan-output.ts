@@ -11,20 +11,20 @@ import { planText } from './plan-text.ts';
 interface Printing {
   io: Io;
   options: Pick<GlobalOptions, 'output' | 'verbose'>;
-  /** The command that carries it out. */
+  /** The command that applies the plan. */
   next: string;
-  /** For people, above it. */
+  /** Printed above the plan in text output. */
   note?: string | undefined;
 }
 
-/** The result of a command that only plans, in the form that was asked for. */
+/** Prints the result of a dry run in the requested output format. */
 export async function printPlan({ plan, diffs, document }: Planned, { io, options, next, note }: Printing): Promise<void> {
   if (options.output !== 'text') return printLong(io.stdout, options.output, long(document));
   const text = planText(plan, { paint: painter(io.color.stdout), details: options.verbose, diffs, next });
   io.stdout.write(`${note === undefined ? '' : `${note}\n\n`}${text}\n`);
 }
 
-/** As readSavedPlan reads it. */
+/** Saves the plan in the format that readSavedPlan reads. */
 export async function savePlan(path: string, { document }: Planned): Promise<void> {
   await writeFile(path, text());
 

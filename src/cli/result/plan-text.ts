@@ -1,10 +1,10 @@
 import { groupBy } from '../../base/group.ts';
 import { count, several } from '../../base/words.ts';
 import type { Diffs } from '../../engine/current.ts';
-import { expectationOf } from '../../engine/expectation.ts';
+import { estimateDuration } from '../../engine/expectation.ts';
 import { hostsOf, type Plan } from '../../engine/plan.ts';
 import { OPERATOR, type Step } from '../../engine/step.ts';
-import { turnsOf, type Turns } from '../../engine/turns.ts';
+import { rolloutOrderOf, type RolloutOrder } from '../../engine/rollout-order.ts';
 import { roughly, type Paint } from '../style.ts';
 import { fitted } from '../writer.ts';
 import { changesOf, KINDS } from './plan-changes.ts';
@@ -56,7 +56,7 @@ export function planText(plan: Plan, { paint, details, diffs = {}, next }: PlanT
 /** `84 steps on 3 hosts, about 10 s`. */
 function effortText(plan: Plan): string {
   const hosts = hostsOf(plan).length;
-  return `${count(plan.steps.length, 'step')}${hosts === 0 ? '' : ` on ${count(hosts, 'host')}`}, ${roughly(1000 * expectationOf(plan).all)}`;
+  return `${count(plan.steps.length, 'step')}${hosts === 0 ? '' : ` on ${count(hosts, 'host')}`}, ${roughly(1000 * estimateDuration(plan).all)}`;
 }
 
 function groupLines({ hosts, changes }: HostGroup, paint: Paint): string[] {
@@ -111,13 +111,13 @@ function outageLines({ steps }: Plan, paint: Paint): string[] {
 
 /** The order in which running components change, and the effect on users of the cluster. */
 function rolloutLines(plan: Plan, paint: Paint): string[] {
-  const lines = turnsOf(plan).map(({ kind, hosts, effects }) =>
+  const lines = rolloutOrderOf(plan).map(({ kind, hosts, effects }) =>
     wrapped(`  ${[`${kind}: ${batchesText(hosts, paint)}`, ...effects].join('; ')}`),
   );
   return lines.length === 0 ? [] : ['Rolling update (each batch must be healthy before the next one starts):', ...lines];
 }
 
-function batchesText(batches: Turns['hosts'], paint: Paint): string {
+function batchesText(batches: RolloutOrder['hosts'], paint: Paint): string {
   const named = batches.length > MAX_BATCHES ? batches.slice(0, 2) : batches;
   const rest = batches.slice(named.length);
   return [

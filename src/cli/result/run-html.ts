@@ -1,12 +1,12 @@
 import { groupBy } from '../../base/group.ts';
 import { several } from '../../base/words.ts';
 import type { EngineEvent } from '../../engine/events.ts';
-import { failureText, isOfWholeRun, type Entry } from '../run/log-file.ts';
+import { failureText, isRunLevelEntry, type Entry } from '../run/log-file.ts';
 import { seconds } from '../style.ts';
 import { withoutSecrets } from './formatted.ts';
 import { htmlPage, moment } from './html.ts';
 
-/** From when to when, in milliseconds since 1970. */
+/** Start and end, in milliseconds since the Unix epoch. */
 interface Span {
   from: number;
   to: number;
@@ -14,12 +14,12 @@ interface Span {
 
 type Done = Span & { id: string; host: string; phase: string };
 
-/** Events that the page tells of, beside steps that were done. */
+/** The events that the report shows, in addition to completed steps. */
 const TOLD = ['run.started', 'run.finished', 'plan.made', 'step.failed', 'step.undone', 'check.done'] as const;
 
 const RESULTS = { pass: 'passed', warn: 'warning', fail: 'failed', untried: 'skipped' } as const;
 
-/** What the page needs of a log, without secrets. Of the many steps that were done it keeps names and times alone. */
+/** Reads what the report needs from a log, without secrets. Completed steps are numerous, so only their names and times are kept. */
 async function read(log: AsyncIterable<Entry>): Promise<{ entries: Entry[]; steps: Done[] }> {
   const entries: Entry[] = [];
   const steps: Done[] = [];
@@ -28,12 +28,12 @@ async function read(log: AsyncIterable<Entry>): Promise<{ entries: Entry[]; step
       const { id, host, phase } = entry.step;
       const to = Date.parse(entry.time);
       steps.push({ id, host, phase, from: to - entry.ms, to });
-    } else if (isOfWholeRun(entry) || TOLD.some((code) => code === entry.code)) entries.push(withoutSecrets(entry));
+    } else if (isRunLevelEntry(entry) || TOLD.some((code) => code === entry.code)) entries.push(withoutSecrets(entry));
   }
   return { entries, steps };
 }
 
-/** What a run did, as its log tells it. */
+/** Renders the HTML report of a run from its log. */
 export async function runPage(log: AsyncIterable<Entry>): Promise<string> {
   const { entries, steps } = await read(log);
   const of = <C extends (typeof TOLD)[number]>(code: C): (Extract<EngineEvent, { code: C }> & { time: string })[] =>
@@ -47,15 +47,15 @@ export async function runPage(log: AsyncIterable<Entry>): Promise<string> {
     .map((error) => ({
       message: failureText(error).split('\n')[0]!,
       hint: error.hint,
-      // That of a step stands with the step.
+      // A failed step's evidence is already shown with that step.
       evidence: failed.some(({ evidence }) => evidence === error.evidence) ? undefined : error.evidence,
     }));
   const ok = finished?.ok === true && failures.length === 0;
-  // They took their time, but nothing of them is left.
+  // Rolled-back steps count toward the durations, but not as completed steps.
   const doneIds = new Set(steps.map(({ id }) => id));
   const undone = of('step.undone').filter(({ step }) => doneIds.has(step.id)).length;
   const whole = spanOf(steps);
-  // Of the plan a log has its phases and what is due, and not the steps themselves.
+  // The log has only a summary of the plan: its phases, and the ids and reasons of its steps.
   const [planned] = of('plan.made') as readonly { phases?: readonly { id: string; title: string }[] }[];
   const titles = new Map(planned?.phases?.map(({ id, title }) => [id, title]));
   const phasesOf = (some: readonly Done[]): (Span & { name: string })[] =>

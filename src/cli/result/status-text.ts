@@ -1,10 +1,11 @@
 import { age, count, list, several } from '../../base/words.ts';
 import type { Comparison } from '../../verbs/drift.ts';
-import { debtText } from '../../verbs/owed.ts';
+import { pendingText } from '../../phases/context/pending-work.ts';
 import type { ClusterState, ClusterStatus, HostStatus, Problem } from '../../verbs/status.ts';
 import { placeOf } from '../../view/backups.ts';
 import { table, type Paint } from '../style.ts';
 import { continued } from '../writer.ts';
+import { addonsLine } from './addons-text.ts';
 import { errorText } from './error-text.ts';
 import { versionsText } from './versions-text.ts';
 
@@ -13,20 +14,20 @@ interface Showing {
   columns: number;
 }
 
-/** In the first line what is wrong and what to do about it; then the hosts, and all else that is worth knowing. */
+/** The first line shows the main problem and its fix. The host table and other details follow. */
 export function statusText({ report, problem, comparison }: ClusterState, { paint, columns }: Showing): string {
   const [first, ...others] = report.problems;
   const more = [
     ...report.hosts.flatMap((host) => notReadText(host, { paint, told: first?.next })),
     ...otherProblems(report, others).map((each) => (typeof each === 'string' ? each : problemText(each, paint))),
     ...report.hosts.flatMap(({ name, owed }) =>
-      owed === undefined ? [] : [`${name} has been out of sync with the cluster file ${debtText(owed)}`],
+      owed === undefined ? [] : [`${name} has been out of sync with the cluster file ${pendingText(owed)}`],
     ),
     ...report.hosts.flatMap((host) =>
       host.units.flatMap(({ name, why }) => (why === undefined ? [] : [`${host.name}: ${name} is not running; ${why}`])),
     ),
   ];
-  const known = [...backupText(report), ...versionsText(report, columns)];
+  const known = [...addonsLine(report.addons), ...backupText(report), ...versionsText(report, columns)];
   return [
     ...(problem ? [errorText(problem, paint)] : [headline(report, first, paint)]),
     '',
@@ -55,7 +56,10 @@ function problemText(problem: Problem, paint: Paint): string {
   return `${word} ${sentence(problem)}${problem.next === undefined ? '' : `\n  ${paint('cyan', 'next:')} ${continued(problem.next)}`}`;
 }
 
-/** One for each host, the cause; what else is wrong there mostly follows from it. Of hosts that could not be read is told why, and no more. */
+/**
+ * Keeps only the first error for each set of hosts, since later ones usually follow from it. Skips unreadable hosts, which get only their
+ * read error.
+ */
 function otherProblems({ hosts, problems }: ClusterStatus, others: readonly Problem[]): (Problem | string)[] {
   const silent = hosts.flatMap(({ name, error }) => (error === undefined ? [] : [name]));
   const about = others.flatMap((problem) => {
@@ -84,7 +88,7 @@ function rowOf({ name, roles, node, version = '-', units, summary, certificates,
   ];
 }
 
-/** `told`: what to do about the first of them stands in the first line. */
+/** Why a host could not be read. The hint is omitted if it equals `told`, the one in the headline. */
 function notReadText({ name, error }: HostStatus, { paint, told }: { paint: Paint; told: string | undefined }): string[] {
   if (error === undefined) return [];
   return [

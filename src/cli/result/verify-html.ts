@@ -53,7 +53,7 @@ function podsOf(report: VerifyReport): { name: string; number: number | undefine
   }));
 }
 
-/** The first to end first. */
+/** Sorted by expiry, earliest first. */
 function certificatesOf(report: VerifyReport): { name: string; ends: string; hosts: string }[] {
   const { certificates = [] } = (dataOf(report, 'certificates') ?? {}) as {
     certificates?: readonly { host?: string; name: string; ends: string }[];
@@ -66,7 +66,7 @@ function certificatesOf(report: VerifyReport): { name: string; ends: string; hos
   return merged(days, report.machines.length).sort((a, b) => a.ends.localeCompare(b.ends) || a.name.localeCompare(b.name));
 }
 
-/** What is the same on several hosts, once with all of them. */
+/** Merges entries that differ only in their host into one entry that lists the hosts. */
 function merged<T extends { host: string }>(entries: readonly T[], all: number): (Omit<T, 'host'> & { hosts: string })[] {
   const groups = groupBy(entries, ({ host: _, ...rest }) => JSON.stringify(rest));
   return [...groups.values()].map((group) => {

@@ -4,7 +4,7 @@ import { continued } from '../writer.ts';
 
 const colors = { pass: 'green', warn: 'yellow', fail: 'red', untried: 'magenta' } as const;
 
-/** A line for each check, with the evidence and the way out below those that do not pass. */
+/** One line for each check. Checks that did not pass also get their evidence and hint. */
 export function reportText(report: VerifyReport, paint: Paint): string {
   const width = Math.max(...report.checks.map(({ title }) => title.length));
   const lines = report.checks.flatMap(({ ok, title, message, hint, evidence }) => [
@@ -27,7 +27,10 @@ export function summaryText({ summary: { pass, warn, fail, untried } }: VerifyRe
   ].join(', ');
 }
 
-/** JUnit XML as CI systems read it: one test case for each check; a warning is a passed case with output, what was not tried a skipped one. */
+/**
+ * JUnit XML for CI systems, with one test case for each check. A warning is a passed case with output, and a check that could not run is
+ * skipped.
+ */
 export function junit(report: VerifyReport): string {
   const cases = report.checks.map(({ id, title, ok, message, hint, evidence }) => {
     const details = [evidence, hint === undefined ? undefined : `next: ${hint}`].filter((part) => part !== undefined).join('\n');
@@ -50,7 +53,7 @@ ${cases.join('\n')}
 `;
 }
 
-/** Characters that XML 1.0 cannot hold at all are left out. */
+/** Escapes text for XML, and drops the characters that XML 1.0 cannot represent. */
 function xml(text: string): string {
   return text
     .replace(/[\u0000-\u0008\u000b\u000c\u000e-\u001f\ufffe\uffff]/g, '')

@@ -1,15 +1,18 @@
 import semver from 'semver';
-import { atKubernetes, clusterVersions, isSupportedKubernetes, minorOf, versionOf } from '../../artifacts/catalogue.ts';
+import { atKubernetes, clusterVersions, isSupportedKubernetes, minorOf, versionOf } from '../../artifacts/catalog.ts';
 import { groupBy } from '../../base/group.ts';
 import { several } from '../../base/words.ts';
-import type { VersionOverrides } from '../../config/artefact-names.ts';
+import type { VersionOverrides } from '../../config/artifact-names.ts';
 import type { ClusterStatus } from '../../verbs/status.ts';
 import { COMPANIONS } from '../../view/running.ts';
 import { table } from '../style.ts';
 
 const DAEMONS = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubelet', 'kube-proxy'] as const;
 
-/** Where a cluster is between two versions, what runs on each host and both ways out of it; else until when its version is supported, what does not go with it, and what comes next. */
+/**
+ * During an incomplete upgrade: the versions on each host, and how to finish or roll back. Otherwise: components with unexpected versions,
+ * the end of support, and the next upgrade.
+ */
 export function versionsText(
   { hosts, versions: { running, next, back, supportEnds, overrides }, time }: Pick<ClusterStatus, 'hosts' | 'versions' | 'time'>,
   columns = Infinity,
@@ -38,7 +41,7 @@ export function versionsText(
   return [...unusual(hosts, newest, overrides), ...support, ...(next === undefined ? [] : [`  next: slipway upgrade --to ${next}`])];
 }
 
-/** What runs at another version than the catalogue has for this one of Kubernetes: after a rollback, or with a newer Slipway. */
+/** Components whose version differs from the catalog's for this Kubernetes version, as after a rollback or with a newer Slipway. */
 function unusual(hosts: ClusterStatus['hosts'], kubernetes: string, overrides: VersionOverrides | undefined): string[] {
   if (!isSupportedKubernetes(kubernetes)) return [];
   const choice = atKubernetes({ kubernetes: { version: kubernetes }, artifacts: { versions: overrides } }, kubernetes);

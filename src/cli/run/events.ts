@@ -9,15 +9,15 @@ import type { LogFile } from './log-file.ts';
 export interface EventsOptions {
   renderer: Pick<Renderer, 'handle'>;
   log: Pick<LogFile, 'write'>;
-  /** What --events says: a file, or - for `stdout`; undefined: nobody wants them. */
+  /** The value of --events: a file, or - for `stdout`. Undefined if events were not requested. */
   events: string | undefined;
   stdout: Writable;
-  /** Another run follows unless this one fails, and only one of them is told. */
+  /** Another run follows unless this one fails, so this run's events are written only if it fails. */
   preliminary?: boolean;
 }
 
-/** Tells everything that happens to the display, to the log, and to whoever asked for it with --events. */
-export function eventOutlets({ renderer, log, preliminary = false, ...wanted }: EventsOptions): { emit: Emit; close(): Promise<void> } {
+/** Sends every event to the display, the log and the --events destination. */
+export function eventSinks({ renderer, log, preliminary = false, ...wanted }: EventsOptions): { emit: Emit; close(): Promise<void> } {
   let outlet = preliminary ? undefined : outletOf(wanted);
   const held: string[] = [];
   return {
@@ -35,7 +35,7 @@ export function eventOutlets({ renderer, log, preliminary = false, ...wanted }: 
 
 function outletOf({ events, stdout }: Pick<EventsOptions, 'events' | 'stdout'>): { write(line: string): void; close(): Promise<void> } {
   const file = events === undefined || events === '-' ? undefined : createWriteStream(events, { mode: 0o600 });
-  // What a full disk does not take is lost; the run goes on.
+  // If the disk is full, events are lost but the run continues.
   file?.on('error', () => {});
   return {
     write: (line) => {
@@ -46,7 +46,7 @@ function outletOf({ events, stdout }: Pick<EventsOptions, 'events' | 'stdout'>):
   };
 }
 
-/** A whole plan in every log would bury the rest; its steps follow one by one anyway. */
+/** Abbreviates the plan, which would dominate the log. Its steps are logged one by one anyway. */
 function forLog(event: EngineEvent): Record<string, unknown> {
   return event.code === 'plan.made'
     ? {

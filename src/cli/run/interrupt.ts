@@ -3,18 +3,18 @@ import { showCursor } from '../writer.ts';
 
 export interface Interruptible {
   signal: AbortSignal;
-  /** Interrupts are no business of ours any more. */
+  /** Stops handling interrupts. */
   end(): void;
 }
 
 interface Stopping {
-  /** Answers the first one. */
+  /** Called on the first interrupt. */
   stopping: () => void;
   logPath: string;
   leave?: () => void;
 }
 
-/** The first interrupt asks the work to stop where it is safe; the second leaves at once, and says how to go on. */
+/** The first interrupt stops the work at the next safe point. The second exits immediately and prints how to resume. */
 export function stopOnInterrupt(
   io: Pick<Io, 'onInterrupt' | 'stderr' | 'animated'>,
   { stopping, logPath, leave = () => process.exit(130) }: Stopping,
@@ -32,7 +32,7 @@ export function stopOnInterrupt(
   return { signal: controller.signal, end };
 }
 
-/** A signal that Ctrl-C aborts, for work that has nothing to leave in order. */
+/** Runs `work` with a signal that Ctrl-C aborts. For work that needs no orderly shutdown. */
 export async function interruptible<T>(io: Pick<Io, 'onInterrupt'>, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const controller = new AbortController();
   const end = io.onInterrupt(() => controller.abort());

@@ -7,7 +7,7 @@ import { messageOf, SlipwayError } from '../../base/errors.ts';
 import { xdgDirectory } from '../../base/files.ts';
 import type { EngineEvent } from '../../engine/events.ts';
 import type { Io } from '../io.ts';
-import { hostBefore } from '../result/error-text.ts';
+import { hostPrefix } from '../result/error-text.ts';
 import { jsonLine } from '../result/formatted.ts';
 
 export interface LogFile {
@@ -16,12 +16,12 @@ export interface LogFile {
   close(): Promise<void>;
 }
 
-/** What a log has in a line: an event of the engine, an error, that the work has ended without one, or what was done on a host. */
+/** One line of a log: an engine event, the header, an error, a normal end, a remote operation, or a display failure. */
 export type Entry = { time: string } & (
   EngineEvent | Opened | ({ code: 'error' } & Readonly<Failure>) | { code: 'ended' } | { code: 'remote' } | { code: 'display' }
 );
 
-/** An error in a log. Of one that nobody expected the message is its stack. */
+/** An error in a log. For an unexpected error, the message is its stack trace. */
 export interface Failure {
   message: string;
   host?: string | undefined;
@@ -30,31 +30,42 @@ export interface Failure {
   stack?: string;
 }
 
-/** What happened, and where unless that says it. */
-export const failureText = ({ host, message }: Failure): string => hostBefore(message, host) + message;
+/** The message, prefixed with the host unless it already names it. */
+export const failureText = ({ host, message }: Failure): string => hostPrefix(message, host) + message;
 
 /** Under the user's state directory (XDG Base Directory Specification). */
 export function logDirectory({ env }: Pick<Io, 'env'>): string {
   return join(xdgDirectory('XDG_STATE_HOME', env), 'logs');
 }
 
-/** The page of the last apply that has changed a cluster of this name. */
+/** The path of the HTML report of the last apply that changed a cluster of this name. */
 export const reportPathOf = (cluster: string, io: Pick<Io, 'env'>): string => join(dirname(logDirectory(io)), 'reports', `${cluster}.html`);
 
-/** The files in it, the last run last. Rejects when there never was one. */
+/** The names of the log files, oldest first. Rejects if the log directory does not exist yet. */
 export const runLogs = async (io: Pick<Io, 'env'>): Promise<string[]> =>
   (await readdir(logDirectory(io))).filter((file) => file.endsWith('.ndjson')).sort();
 
-/** The command of a run, by the name of its log. */
+/** The command of a run, taken from its log's file name. */
 export const verbOf = (file: string): string => (/T\d+-(.*)-[0-9a-f]+\.ndjson$/.exec(file)?.[1] ?? '').replaceAll('-', ' ');
 
-/** They are what somebody runs after a failure, and must not hide it. */
-const LOOKING = ['status', 'verify', 'plan', 'upgrade plan', 'doctor', 'certs status', 'kubeconfig'];
+/** Read-only commands. Users run them after a failure, so their logs must not hide the log of that failure. */
+const READ_ONLY_COMMANDS = [
+  'status',
+  'verify',
+  'plan',
+  'upgrade plan',
+  'doctor',
+  'certs status',
+  'certs renew plan',
+  'kubeconfig',
+  'addons list',
+  'users list',
+];
 
-/** Whether a log is of a command that changes no host. */
-export const onlyLooked = (file: string): boolean => LOOKING.includes(verbOf(file));
+/** Whether a log belongs to a command that changes no host. */
+export const isReadOnlyRun = (file: string): boolean => READ_ONLY_COMMANDS.includes(verbOf(file));
 
-/** One at a time: the log of a thousand hosts has some 200,000. The last line of a run that was killed may be half a line. */
+/** Streams the entries, because the log for a thousand hosts has about 200,000. The last line of a killed run may be incomplete. */
 export async function* eachEntry(path: string): AsyncGenerator<Entry> {
   for await (const line of (await open(path)).readLines()) {
     const entry = entryIn(line);
@@ -70,32 +81,32 @@ function entryIn(line: string): Entry | undefined {
   }
 }
 
-/** Those that are `wanted`. */
+/** The entries of a log that match `wanted`. */
 export async function entriesOf(path: string, wanted: (entry: Entry) => boolean): Promise<Entry[]> {
   const entries: Entry[] = [];
   for await (const entry of eachEntry(path)) if (wanted(entry)) entries.push(entry);
   return entries;
 }
 
-/** Whether an entry is about the run as a whole, of which there are few however many hosts it has. */
-export const isOfWholeRun = ({ code }: Entry): boolean => ['opened', 'run.started', 'error', 'ended', 'run.finished'].includes(code);
+/** Whether an entry is about the run as a whole. There are few of these, regardless of the number of hosts. */
+export const isRunLevelEntry = ({ code }: Entry): boolean => ['opened', 'run.started', 'error', 'ended', 'run.finished'].includes(code);
 
-/** What the first line of a log says: whose run it was. */
+/** The first line of a log, which identifies the run. */
 export interface Opened {
   code: 'opened';
   verb: string;
   cluster: string;
-  /** The cluster file, absolute. */
+  /** The absolute path of the cluster file. */
   file: string;
   /** The version of Slipway. */
   version: string;
 }
 
-/** The last runs with one cluster file, `most` that only looked and as many others, the last one last. */
+/** The latest logs for one cluster file, oldest first: up to `most` read-only runs and up to `most` others. */
 export async function runLogsOf(clusterFile: string, { io, most }: { io: Pick<Io, 'env'>; most: number }): Promise<string[]> {
   const found: string[] = [];
   for (const name of (await runLogs(io)).reverse()) {
-    if (found.filter((other) => onlyLooked(other) === onlyLooked(name)).length === most) continue;
+    if (found.filter((other) => isReadOnlyRun(other) === isReadOnlyRun(name)).length === most) continue;
     if ((await openedIn(join(logDirectory(io), name)))?.file === resolve(clusterFile)) found.unshift(name);
   }
   return found;
@@ -129,13 +140,13 @@ export function openLogFile(io: Pick<Io, 'env'>, { verb, now }: { verb: string; 
   };
   return {
     path,
-    // At once: to hand a line to another thread takes longer than to write it, and a run that is killed has told all that it did.
+    // Synchronous: handing a line to another thread takes longer than writing it, and a killed run leaves a complete log.
     write(entry) {
       const line = jsonLine(entry);
       try {
         if (file !== undefined) appendFileSync(file, line);
       } catch {
-        // From what a full disk does not take on, the log is lost; the run goes on.
+        // If the disk is full, the rest of the log is lost but the run continues.
         void close();
       }
     },

@@ -5,22 +5,22 @@ import { isSystemError } from '../../base/errors.ts';
 import { escaped } from '../writer.ts';
 import { eachEntry } from './log-file.ts';
 
-/** Writes the page of the run that a log tells of. */
+/** Writes the HTML report of a run from its log. */
 export async function writeReport(path: string, logPath: string): Promise<void> {
   const { runPage } = await import('../result/run-html.ts');
   await writeFile(path, escaped(await runPage(eachEntry(logPath))));
 }
 
-/** With the first step of a run the page before is no longer true, and a run that is killed writes no other. */
+/** Deletes the previous report. It is out of date once the first step starts, and a killed run would not replace it. */
 export function dropReport(path: string): void {
   try {
     rmSync(path, { force: true });
   } catch {
-    // Where it cannot be removed, none can be written either; the run goes on.
+    // If it cannot be removed, a new one cannot be written either. The run continues.
   }
 }
 
-/** The page of a log, in place of the page before. Like a log, it is lost where it cannot be written. Whether there is one. */
+/** Replaces the previous report, and returns whether that worked. As with logs, a write error does not fail the run. */
 export async function keepReport(path: string, logPath: string): Promise<boolean> {
   try {
     await mkdir(dirname(path), { recursive: true, mode: 0o700 });

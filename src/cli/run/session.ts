@@ -16,7 +16,7 @@ import { createRenderer } from '../render/create.ts';
 import { errorDocument } from '../result/error-document.ts';
 import { told } from '../result/error-text.ts';
 import { exitCodes } from '../result/exit-code.ts';
-import { eventOutlets } from './events.ts';
+import { eventSinks } from './events.ts';
 import { stopOnInterrupt } from './interrupt.ts';
 import { openLogFile, reportPathOf, type Failure, type LogFile, type Opened } from './log-file.ts';
 import { dropReport, keepReport } from './report.ts';
@@ -24,25 +24,28 @@ import { dropReport, keepReport } from './report.ts';
 export interface SessionOptions {
   options: GlobalOptions;
   io: Io;
-  /** The cluster as its file is going to say, where the verb changes it. Default: as it says. */
+  /** The cluster after the edit, for commands that change the cluster file. Default: loaded from the file. */
   loaded?: LoadedCluster;
-  /** A page of the run is kept, also when it fails; its errors tell where. */
+  /** Save an HTML report of the run, even if it fails. Errors then include its path. */
   reported?: boolean;
-  /** Only looks at what the verb would do, and is logged as `VERB plan`; `ahead`: for a session that follows, whose events are the ones to tell. */
+  /** Marks a dry run, which is logged as `VERB plan`. `ahead`: it prepares another session, whose events go to --events instead. */
   looking?: 'only' | 'ahead' | undefined;
 }
 
-/** One verb at a terminal: its cluster, opened, and the display. */
+/** One run of a command: the opened cluster and the progress display. */
 export interface CommandSession extends OpenCluster {
   verb: string;
   logPath: string;
-  /** Before anything else is written to the terminal. */
+  /** Pauses the progress display. Call it before writing anything else to the terminal. */
   settleDisplay(): Promise<void>;
-  /** The same before the last words; milliseconds since the beginning. */
+  /** Pauses the display before the closing message, and returns the elapsed milliseconds. */
   end(): Promise<number>;
 }
 
-/** Opens a cluster for one verb, shows and records what happens, and closes everything again. The work returns the exit code; its errors tell where the log is. */
+/**
+ * Opens a cluster for one command, displays and logs its events, and closes everything afterwards. `work` returns the exit code. The log
+ * path is attached to any error that it throws.
+ */
 export async function withSession(
   verb: string,
   { options, io, loaded: given, reported = false, looking }: SessionOptions,
@@ -54,7 +57,7 @@ export async function withSession(
   const log = openLogFile(io, { verb: looking ? `${verb} plan` : verb, now: new Date() });
   log.write({ code: 'opened', verb, cluster: loaded.cluster.name, file: resolve(options.file), version: ownVersion() } satisfies Opened);
   const renderer = await createRenderer(io, { ...options, onFault: (message) => log.write({ code: 'display', message }) });
-  const outlets = eventOutlets({ renderer, log, events: options.events, stdout: io.events ?? io.stdout, preliminary: looking === 'ahead' });
+  const outlets = eventSinks({ renderer, log, events: options.events, stdout: io.events ?? io.stdout, preliminary: looking === 'ahead' });
   const reportPath = reportPathOf(loaded.cluster.name, io);
   let hasPage = false;
   const emit: Emit = (event) => {

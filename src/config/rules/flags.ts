@@ -6,13 +6,15 @@ const mount = (path: string): string => `Mount the disk at ${path}, or a directo
 const field = (name: string): string => `Write it as spec.network.${name}.`;
 const MEMBERS = 'Remove it: etcd members and their names are derived from spec.hosts.';
 
-/** By component and flag, with what to do instead: sandboxes, backups, reset and other daemons count on what Slipway gives these. */
-const TAKEN: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+/**
+ * Flags that cannot be overridden, by component, each with a hint. Unit sandboxes, backups, reset and other daemons rely on their values.
+ */
+const RESERVED_FLAGS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   etcd: {
     'data-dir': mount('/var/lib/etcd'),
     'wal-dir': mount('/var/lib/etcd'),
     name: MEMBERS,
-    // These are in its environment, and it ends when it is told a thing both ways.
+    // These are set in etcd's environment, and etcd exits if a setting is given both there and as a flag.
     'initial-cluster': MEMBERS,
     'initial-cluster-state': MEMBERS,
     'initial-cluster-token': MEMBERS,
@@ -30,10 +32,10 @@ const TAKEN: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-const takenFlags: Rule = {
+const reservedFlags: Rule = {
   needs: [],
   check: ({ components }) =>
-    Object.entries(TAKEN).flatMap(([component, flags]) =>
+    Object.entries(RESERVED_FLAGS).flatMap(([component, flags]) =>
       Object.entries(flags)
         .filter(([flag]) => components[component]?.args[flag] !== undefined)
         .map(([flag, hint]) => ({
@@ -47,7 +49,7 @@ const takenFlags: Rule = {
 
 const LOCAL = ['127.0.0.1', '0.0.0.0'];
 
-/** By component and flag, the values with which it still listens where gates, verification and the nodes' load balancers ask. */
+/** By component and flag, the values that keep it listening where health gates, verification and node-local load balancers connect. */
 const LISTENING: Readonly<Record<string, Readonly<Record<string, readonly string[]>>>> = {
   'kube-apiserver': { 'secure-port': ['6443'], 'bind-address': ['0.0.0.0'] },
   'kube-controller-manager': { 'secure-port': ['10257'], 'bind-address': LOCAL },
@@ -107,7 +109,7 @@ const etcdPrefix: Rule = {
   },
 };
 
-/** Those for which the kubelet has thresholds of its own (kubernetes, pkg/kubelet/eviction/defaults_linux.go). */
+/** The eviction signals that have default thresholds in the kubelet (kubernetes, pkg/kubelet/eviction/defaults_linux.go). */
 const SIGNALS = ['memory.available', 'nodefs.available', 'nodefs.inodesFree', 'imagefs.available', 'imagefs.inodesFree'];
 
 const evictionSignals: Rule = {
@@ -127,7 +129,7 @@ const evictionSignals: Rule = {
   },
 };
 
-/** A warning: the signer may be one that runs in the cluster. */
+/** Only a warning, because a signer may be running in the cluster. */
 const servingCertificates: Rule = {
   needs: [],
   check: ({ components }) => {
@@ -161,7 +163,7 @@ const staticPods: Rule = {
 };
 
 export const flagRules: readonly Rule[] = [
-  takenFlags,
+  reservedFlags,
   listeningFlags,
   auditLogPath,
   etcdPrefix,

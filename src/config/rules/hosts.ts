@@ -5,7 +5,7 @@ import type { Problem } from '../problem.ts';
 import { reservedNameComplaint } from '../reserved.ts';
 import type { Rule } from './rule.ts';
 
-/** The address that the cluster's own traffic uses, as far as the file tells. */
+/** The address for internal cluster traffic, if the cluster file determines it. */
 export function clusterAddress(host: Host): string | undefined {
   return host.privateAddress ?? (isIPv4(host.address) ? host.address : undefined);
 }
@@ -51,7 +51,7 @@ const uniqueAddresses: Rule = {
     ),
 };
 
-/** A host without a name goes by its address. */
+/** A host without a name is identified by its address. */
 const sharedAddressNeedsName: Rule = {
   needs: ['ssh'],
   check: ({ hosts }) => {
@@ -60,7 +60,7 @@ const sharedAddressNeedsName: Rule = {
       [...byAddress].flatMap(([address, group]) => (group.every((host) => sameSsh(host, group[0]!)) ? [] : [address])),
     );
     return hosts.flatMap((host, i) =>
-      // Of one with the same login, uniqueAddresses has said enough.
+      // uniqueAddresses already reports hosts with the same SSH endpoint.
       host.named || !shared.has(host.address)
         ? []
         : [
@@ -81,7 +81,7 @@ const uniqueClusterAddresses: Rule = {
       const { privateAddress } = cluster.hosts[host]!;
       const sameLogin =
         privateAddress === undefined && cluster.hosts[first]!.address === address && sameSsh(cluster.hosts[host]!, cluster.hosts[first]!);
-      // uniqueAddresses has said it already.
+      // Already reported by uniqueAddresses.
       if (sameLogin) return undefined;
       if (privateAddress === undefined) {
         return {
@@ -143,12 +143,12 @@ const becomeFitsUser: Rule = {
   needs: [],
   check: (cluster, file) => {
     const shared = file.spec.ssh;
-    let told = false;
+    let sharedReported = false;
     return cluster.hosts.flatMap((host, i): Problem[] => {
       if (host.ssh.become !== 'none' || host.ssh.user === undefined || host.ssh.user === 'root') return [];
       const isShared = host.ssh.user === shared.user && file.spec.hosts[i]?.ssh.become === undefined;
-      if (isShared && told) return [];
-      told ||= isShared;
+      if (isShared && sharedReported) return [];
+      sharedReported ||= isShared;
       return [
         {
           path: isShared ? ['spec', 'ssh', 'become'] : ['spec', 'hosts', i, 'ssh'],

@@ -40,8 +40,8 @@ const serviceSize: Rule = {
   },
 };
 
-/** Networks in which pods are, when the file says so, or where hosts are. */
-const nodesApart: Rule = {
+/** nodeCidrs must not overlap the pod or Service network. */
+const nodeCidrsDisjoint: Rule = {
   needs: ['network.podCidr', 'network.serviceCidr'],
   check: ({ network }) =>
     network.nodeCidrs.flatMap((cidr, i) =>
@@ -55,7 +55,7 @@ const nodesApart: Rule = {
     ),
 };
 
-const hostsApart: Rule = {
+const hostsOutsideClusterCidrs: Rule = {
   needs: ['network.podCidr', 'network.serviceCidr'],
   check: (cluster) =>
     cluster.hosts.flatMap((host, i) =>
@@ -97,7 +97,10 @@ const hostsInNodeCidrs: Rule = {
   },
 };
 
-/** Nodes that podCidr has room for. With its leases in etcd flannel wants four parts at least, and gives the first to nobody (flannel, CheckNetworkConfig). */
+/**
+ * How many nodes fit in podCidr. With leases in etcd, flannel needs at least four subnets and never assigns the first (flannel,
+ * CheckNetworkConfig).
+ */
 export function nodeCapacity(network: Cluster['network']): number {
   const { prefix } = parseNetwork(network.podCidr)!;
   if (network.nodeCidrMaskSize < prefix) return 0;
@@ -106,7 +109,7 @@ export function nodeCapacity(network: Cluster['network']): number {
   return parts < 4 ? 0 : parts - 1;
 }
 
-/** Addresses for the pods of a node: three are the network, the bridge and the broadcast address. */
+/** The number of pod addresses per node, excluding the network, bridge and broadcast addresses. */
 export const podAddresses = ({ nodeCidrMaskSize }: Pick<Cluster['network'], 'nodeCidrMaskSize'>): number =>
   2 ** (32 - nodeCidrMaskSize) - 3;
 
@@ -194,7 +197,7 @@ const mtuFitsBackend: Rule = {
       : [],
 };
 
-const namesApart: Rule = {
+const clusterDomainConflicts: Rule = {
   needs: ['network.clusterDomain'],
   check: (cluster) => {
     const { clusterDomain } = cluster.network;
@@ -225,11 +228,11 @@ function clusterNetworks(network: Cluster['network']): { field: string; cidr: st
 export const networkRules: readonly Rule[] = [
   podsAndServices,
   serviceSize,
-  nodesApart,
-  hostsApart,
+  nodeCidrsDisjoint,
+  hostsOutsideClusterCidrs,
   hostsInNodeCidrs,
   capacity,
   podsHaveAddresses,
   mtuFitsBackend,
-  namesApart,
+  clusterDomainConflicts,
 ];

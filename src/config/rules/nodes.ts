@@ -2,7 +2,7 @@ import type { Problem } from '../problem.ts';
 import { isTolerated } from '../taints.ts';
 import type { Rule } from './rule.ts';
 
-/** Labels that the kubelet sets itself and sets back (kubelet, default labels). */
+/** Labels that the kubelet sets, and resets if they are changed (kubelet, default labels). */
 const KUBELET_LABELS = ['kubernetes.io/hostname', 'kubernetes.io/os', 'kubernetes.io/arch'];
 
 const ownLabels: Rule = {

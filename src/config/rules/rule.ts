@@ -2,10 +2,10 @@ import type { Cluster } from '../cluster.ts';
 import type { Problem } from '../problem.ts';
 import type { ClusterFile } from '../schema.ts';
 
-/** Something that the file alone can tell about several fields together. */
+/** A validation across several fields that needs only the cluster file. */
 export interface Rule {
-  /** Fields such as `hosts.roles` that must all be readable, because the rule would be wrong when their defaults stand in for them. */
+  /** Fields such as `hosts.roles` that must have passed the schema, because the rule would be wrong if it saw their defaults instead. */
   needs: readonly string[];
-  /** The problems of the cluster, whose file (after the schema) shows what was written. */
+  /** Returns the cluster's problems. `file` is the schema's output, which shows what the user wrote. */
   check: (cluster: Cluster, file: ClusterFile) => Problem[];
 }

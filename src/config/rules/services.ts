@@ -39,7 +39,7 @@ const endpointIsNoHost: Rule = {
   },
 };
 
-/** No fault: it works on a single host, and where each node has a load balancer of somebody's own. */
+/** Only a warning: localhost works on a single host, and where each node runs a custom load balancer. */
 const endpointIsNotLocal: Rule = {
   needs: [],
   check: ({ api: { endpoint } }) =>
@@ -55,7 +55,7 @@ const endpointIsNotLocal: Rule = {
       : [],
 };
 
-const mirrorsOnce: Rule = {
+const uniqueMirrors: Rule = {
   needs: [],
   check: ({ runtime: { registryMirrors } }) =>
     registryMirrors.flatMap((mirror, i) => {
@@ -72,8 +72,8 @@ const mirrorsOnce: Rule = {
     }),
 };
 
-/** No fault: some charts name their images after the second. */
-const hubByItsName: Rule = {
+/** Only a warning: some charts use registry-1.docker.io in their image names. */
+const dockerHubName: Rule = {
   needs: ['runtime'],
   check: ({ runtime: { registryMirrors } }) => {
     const names = registryMirrors.map(({ registry }) => registry);
@@ -105,21 +105,23 @@ const bundleHasAll: Rule = {
   },
 };
 
-/** What does not leave this machine can be changed by nobody on the way: tunnels and mirrors of its own. */
+/**
+ * Whether the mirror uses unencrypted HTTP over the network. Loopback traffic (tunnels, local mirrors) cannot be tampered with in transit.
+ */
 function isOpen(mirror: string): boolean {
   const { protocol, hostname } = new URL(mirror);
   const address = hostname.replace(/^\[|\]$/g, '');
   return protocol === 'http:' && address !== 'localhost' && !((isIPv4(address) || isIPv6(address)) && rangeOf(address) === 'loopback');
 }
 
-/** What a host loses when it is given back, which is the usual step before a restore. */
-const GIVEN_BACK = /^\/(opt\/slipway|etc\/(slipway|kubernetes|etcd)|var\/lib\/(slipway|etcd|kubelet|(slipway-)?containerd))(\/|$)/;
+/** Directories that are deleted when Slipway uninstalls from a host, which is the usual step before a restore. */
+const UNINSTALLED = /^\/(opt\/slipway|etc\/(slipway|kubernetes|etcd)|var\/lib\/(slipway|etcd|kubelet|(slipway-)?containerd))(\/|$)/;
 
-const backupsOutlast: Rule = {
+const backupsSurviveReset: Rule = {
   needs: ['backup'],
   check: ({ backup }) =>
     (backup?.to ?? []).flatMap((place, i): Problem[] =>
-      typeof place === 'string' && GIVEN_BACK.test(place)
+      typeof place === 'string' && UNINSTALLED.test(place)
         ? [
             {
               path: ['spec', 'backup', 'to', i],
@@ -131,7 +133,7 @@ const backupsOutlast: Rule = {
     ),
 };
 
-/** The mirrors of release files, each with its place in the file. */
+/** The mirrors of release files, each with its path in the cluster file. */
 const mirrorsIn = ({
   source,
   overrides,
@@ -193,7 +195,7 @@ const registryMirrorsEncrypted: Rule = {
 
 const COREDNS = ['spec', 'addons', 'coredns'] as const;
 
-const corefileIsAll: Rule = {
+const corefileIsExclusive: Rule = {
   needs: ['addons.coredns'],
   check: ({ addons: { coredns } }) => {
     if (typeof coredns === 'boolean' || coredns.corefile === undefined) return [];
@@ -211,7 +213,9 @@ const corefileIsAll: Rule = {
 
 const within = (inner: string, outer: string): boolean => inner === outer || inner.endsWith(`.${outer}`);
 
-/** Judged only where every directive names its zones itself: without any it has those of its block (coredns, plugin/kubernetes). */
+/**
+ * Checked only if every kubernetes directive lists its zones. One without zones inherits its server block's (coredns, plugin/kubernetes).
+ */
 const corefileHasDomain: Rule = {
   needs: ['addons.coredns', 'network.clusterDomain'],
   check: ({ addons: { coredns }, network: { clusterDomain } }) => {
@@ -245,7 +249,7 @@ const stubDomainsApart: Rule = {
   },
 };
 
-const forwardsElsewhere: Rule = {
+const noForwardingLoop: Rule = {
   needs: ['addons.coredns', 'network.serviceCidr'],
   check: ({ addons: { coredns }, network }) => {
     if (typeof coredns === 'boolean') return [];
@@ -265,15 +269,15 @@ export const serviceRules: readonly Rule[] = [
   endpointApart,
   endpointIsNoHost,
   endpointIsNotLocal,
-  mirrorsOnce,
-  hubByItsName,
+  uniqueMirrors,
+  dockerHubName,
   bundleHasAll,
   mirrorsEncrypted,
   oneMirrorLogin,
   registryMirrorsEncrypted,
-  corefileIsAll,
+  corefileIsExclusive,
   corefileHasDomain,
   stubDomainsApart,
-  forwardsElsewhere,
-  backupsOutlast,
+  noForwardingLoop,
+  backupsSurviveReset,
 ];

@@ -2,17 +2,17 @@ import type { Shell } from '../../base/quote.ts';
 import type { Action } from '../step.ts';
 import type { HostState } from '../state.ts';
 
-/** How one kind of action is seen to be done, and how it is done. */
+/** How to check and how to apply one kind of action. */
 export interface Kind<A extends Action> {
   /** Why the host is not as desired; undefined when it is. Pure. */
   reason(action: A, state: HostState): string | undefined;
-  /** Of an action that takes a moment and does no more than make paths: those that may count as ours before it has its turn. */
+  /** For quick actions that only create paths: the paths that may be recorded as managed by Slipway before the action runs. */
   claims?(action: A): readonly string[];
   /** The functions that its shell text calls. */
   functions?: () => Shell;
   /**
-   * Shell text that does it, idempotently; runs in a subshell under `set -e`. The bytes of a file or a script's references come on
-   * standard input, in order.
+   * Idempotent shell text that applies the action; it runs in a subshell under `set -e`. The contents of a file, or of a script's
+   * references, arrive in order on standard input.
    */
   shell(action: A, bytes: readonly Buffer[]): string;
 }

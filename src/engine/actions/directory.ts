@@ -13,14 +13,14 @@ export const directory: Kind<DirectoryAction> = {
   },
   claims: ({ path }) => [path],
   shell({ path, mode, owner, shared }) {
-    // A delivery may make /opt/slipway in the middle of this: then it is no file that could be removed, and that is all right.
+    // A concurrent delivery may create /opt/slipway here. `rm` then fails on the directory, which is fine.
     const removed = sh`rm -f ${path} || [ -d ${path} ]`;
-    // A link that leads nowhere is not replaced where others keep their data: what it led to may only not be mounted.
+    // A dangling symlink to a shared directory is not replaced: its target may just be unmounted.
     const made = shared
       ? sh`[ -d ${path} ] || { [ ! -e ${path} ] || [ -L ${path} ] || ` + removed
       : sh`{ [ -d ${path} ] && [ ! -L ${path} ]; } || { { [ ! -e ${path} ] && [ ! -L ${path} ]; } || ` + removed;
     const unlessOwned = owner === 'root:root' ? sh`{ [ -O ${path} ] && [ -G ${path} ]; } || ` : '';
-    // With fewer than five digits chmod leaves a directory the setgid bit that it has inherited.
+    // With fewer than five digits, chmod keeps a directory's inherited setgid bit.
     return sh`own ${path}; ` + made + sh`; mkdir -p ${path}; }; ` + unlessOwned + sh`chown ${owner} ${path}; chmod ${`0${mode}`} ${path}`;
   },
 };

@@ -12,28 +12,29 @@ const digestOfText = oncePerText(sha256Of);
 
 const digestOfContent = (content: Content): string | undefined => ('text' in content ? digestOfText(content.text) : content.sha256);
 
-/** Whether who read that path may have read something else than is to be there. */
-export const isOfOtherBytes = ({ path, content }: FileAction, { files, links }: HostState): boolean =>
+/** Whether the path currently has other content than desired, so that a process may have read the wrong content. */
+export const hasOtherContent = ({ path, content }: FileAction, { files, links }: HostState): boolean =>
   path in files ? files[path]!.sha256 !== digestOfContent(content) : path in links;
 
 /**
- * Where something is made before it takes that path. Hidden from who reads the whole directory: a kubelet would start a pod from it, and may wait
- * minutes for that one to end before it starts the right one (pkg/kubelet/config/file_linux.go).
+ * The temporary path to write before renaming. It is a dotfile, so that directory watchers ignore it: the kubelet would start a pod from
+ * it, and could wait minutes for that pod to stop before starting the right one (pkg/kubelet/config/file_linux.go).
  */
-export const temporaryOf = (path: string): string => `${dirname(path)}/.${basename(path)}.slipway-new`;
+export const temporaryPathOf = (path: string): string => `${dirname(path)}/.${basename(path)}.slipway-new`;
 
-/** A unit of systemd, whose state before we came is noted. */
+/** Whether the path is a systemd unit file. The unit's original state is recorded before the file is written. */
 const isUnitFile = (path: string): boolean => /\/systemd\/system\/[^/]+$/.test(path);
 
 /**
- * Others put files there as well, and it may not be there: systemd reads /usr/lib/systemd/system everywhere, but a Debian that keeps /lib apart from
- * /usr/lib (11, when it was upgraded) may not have it; and most hosts have no drop-ins for systemd's own daemons.
+ * Whether the path is in a shared systemd directory, which may not exist yet. systemd always reads /usr/lib/systemd/system, but Debian
+ * without merged /usr (an upgraded Debian 11) may lack it, and most hosts have no drop-in directories for systemd's own daemons.
  */
 const isInSystemd = (path: string): boolean => /\/systemd\/[^/]+\/[^/]+$/.test(path);
 
 /**
- * Never half a file: written beside the target with its final mode and owner, flushed, renamed over it. Bytes that only the host has are copied from the
- * file that has another mode or owner: never through a link, and no other name of that file is touched.
+ * Writes atomically: to a temporary file with the final mode and owner, which is flushed and renamed over the target.
+ * Content that exists only on the host is copied from the existing file to fix its mode or owner. Symlinks are never followed, and hard
+ * links to the file are not affected.
  */
 export const file: Kind<FileAction> = {
   reason({ path, mode, owner, content, once }, state) {
@@ -48,11 +49,11 @@ export const file: Kind<FileAction> = {
     if (found.owner !== owner) return `owner ${found.owner}, should be ${owner}`;
     return undefined;
   },
-  // Reset stops the units that are ours: not before it is noted how they were.
+  // Reset stops the units that Slipway manages, so a unit file is not claimed before the unit's original state is recorded.
   claims: ({ path }) => (isUnitFile(path) ? [] : [path]),
   shell({ path, mode, owner, content }, [bytes]) {
-    const temporary = temporaryOf(path);
-    // Also for 0600: in a directory with a default ACL the umask does not count (acl(5)).
+    const temporary = temporaryPathOf(path);
+    // Needed even for 0600: the umask is ignored in a directory with a default ACL (acl(5)).
     const chmod = sh`chmod ${mode} ${temporary}; `;
     const chown = owner === 'root:root' ? '' : sh`chown ${owner} ${temporary}; `;
     return (

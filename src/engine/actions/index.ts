@@ -2,7 +2,7 @@ import type { Shell } from '../../base/quote.ts';
 import type { Action } from '../step.ts';
 import type { HostState } from '../state.ts';
 import type { Kind } from './action.ts';
-import { artefact } from './artefact.ts';
+import { artifact } from './artifact.ts';
 import { directory } from './directory.ts';
 import { file } from './file.ts';
 import { link } from './link.ts';
@@ -27,7 +27,7 @@ const kinds: { [K in Action['kind']]: Kind<Extract<Action, { kind: K }>> } = {
   user,
   sysctl,
   package: packages,
-  artefact,
+  artefact: artifact,
   unit,
   script,
   wait,

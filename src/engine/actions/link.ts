@@ -1,9 +1,9 @@
 import { sh } from '../../base/quote.ts';
 import type { LinkAction } from '../step.ts';
 import type { Kind } from './action.ts';
-import { temporaryOf } from './file.ts';
+import { temporaryPathOf } from './file.ts';
 
-/** One that is there is swapped by rename, so that the name never points nowhere. */
+/** An existing link is replaced by rename, so that the path never disappears. */
 export const link: Kind<LinkAction> = {
   reason({ path, target, once }, state) {
     const found = state.links[path];
@@ -17,5 +17,5 @@ export const link: Kind<LinkAction> = {
   shell: ({ path, target, once }) =>
     (once ? sh`[ ! -e ${path} ] && [ ! -L ${path} ] || exit 0; ` : '') +
     sh`own ${path}; vacate ${path}; if [ -e ${path} ] || [ -L ${path} ]; then ` +
-    sh`ln -sfn ${target} ${temporaryOf(path)}; mv -fT ${temporaryOf(path)} ${path}; else ln -sT ${target} ${path}; fi`,
+    sh`ln -sfn ${target} ${temporaryPathOf(path)}; mv -fT ${temporaryPathOf(path)} ${path}; else ln -sT ${target} ${path}; fi`,
 };

@@ -4,7 +4,7 @@ import { RUN } from '../state.ts';
 import type { PackageAction } from '../step.ts';
 import type { Kind } from './action.ts';
 
-/** How a line begins that says on whom the package manager waits. */
+/** The prefix of output lines that say what the package manager is waiting for. */
 export const WAITS = 'waits for ';
 
 export const packages: Kind<PackageAction> = {

@@ -3,7 +3,7 @@ import { andMore } from '../../base/words.ts';
 import type { ScriptAction } from '../step.ts';
 import type { Kind } from './action.ts';
 
-/** How many of the absent lines a reason has: one label more is a line for each of hundreds of nodes. */
+/** The most missing lines that a reason lists: one new label adds a line for each of hundreds of nodes. */
 const NAMED = 5;
 
 export const script: Kind<ScriptAction> = {

@@ -2,7 +2,7 @@ import { quote, sh, type Shell } from '../../base/quote.ts';
 import type { SysctlAction } from '../step.ts';
 import type { Kind } from './action.ts';
 
-/** Sets the running kernel's values and remembers the ones before; the file that sets them at boot is a file step. */
+/** Sets values in the running kernel and records the previous ones. A separate file step persists them across boots. */
 export const sysctl: Kind<SysctlAction> = {
   reason({ settings }, state) {
     const wrong = Object.entries(settings).filter(([key, value]) => !suffices(key, state.sysctls[key], value));
@@ -23,10 +23,10 @@ export const sysctl: Kind<SysctlAction> = {
       .join('\n'),
 };
 
-/** What the host has more of, it keeps. */
+/** Whether the value is a minimum: a higher value on the host is kept. */
 const isLimit = (key: string): boolean => key.startsWith('fs.inotify.');
 
-/** Whether a kernel parameter can stay as it was found. */
+/** Whether the current value of a kernel parameter is acceptable. */
 export const suffices = (key: string, found: string | undefined, wanted: string): boolean =>
   isLimit(key) ? Number(found) >= Number(wanted) : found === wanted;
 
@@ -34,7 +34,7 @@ export const sysctlPath = (key: string): string => `/proc/sys/${key.replaceAll('
 
 const REDIRECTS = 'net.ipv4.conf.all.accept_redirects';
 
-/** What the kernel changes along with a key, either way. It is noted behind that key, and so put back after it. */
+/** Records the parameter that the kernel changes whenever this key changes. It is recorded after the key, so it is restored after it. */
 function noteAlong(key: string): Shell {
   return key === 'net.ipv4.ip_forward' ? sh`note sysctls ${REDIRECTS}="$(cat ${sysctlPath(REDIRECTS)})"; ` : '';
 }

@@ -7,7 +7,7 @@ const provenReleases = ['11', '12', '13'];
 
 const APT = 'apt-get -q -y -o DPkg::Lock::Timeout=300 -o Acquire::Retries=3 -o Dpkg::Options::=--force-confold';
 
-/** A subshell of its own with the packages as positional parameters. */
+/** Runs the scripts in a subshell, with the packages as positional parameters. */
 const about = (packages: readonly string[], scripts: readonly Shell[]): Shell =>
   `(\n${sh`set -- ${packages}`}\n${scriptOf('facts/debian')}${scripts.join('')})`;
 

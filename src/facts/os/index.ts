@@ -6,14 +6,14 @@ import { suse } from './suse.ts';
 
 export type { OsModule, Tool } from './os.ts';
 
-/** Every family we know; the first that recognises a host has it. */
+/** All known distribution families. The first that recognizes a host is used. */
 const families: readonly OsFamily[] = [debian, openEuler, rhel, suse];
 
-/** The systems for which we know packages, as one line for messages. */
-export const supportedSystems =
+/** The supported distributions, as one line for messages. */
+export const supportedDistributions =
   'Debian 11+, Ubuntu 22.04+, RHEL and its rebuilds 9+, Fedora, openEuler 22.03+, SLES and openSUSE Leap 15.4+, Tumbleweed';
 
-/** What we know of a host's operating system; undefined when it is not supported, for the reason that osRefusal gives. */
+/** The module for a host's operating system; undefined when it is unsupported, in which case osRefusal gives the reason. */
 export function osModule({ os }: Pick<Facts, 'os'>): OsModule | undefined {
   const found = recognise(os);
   if (found === undefined || found.refused !== undefined) return undefined;
@@ -21,7 +21,7 @@ export function osModule({ os }: Pick<Facts, 'os'>): OsModule | undefined {
   return { ...knowledge, id: os.id, proven: found.proven };
 }
 
-/** Why a system is not supported, as a clause; undefined when it is. */
+/** Why an operating system is unsupported, as a clause; undefined when it is supported. */
 export function osRefusal({ os }: Pick<Facts, 'os'>): string | undefined {
   const found = recognise(os);
   return found === undefined ? 'nothing is known about this system' : found.refused;

@@ -4,8 +4,8 @@ import { atLeast, OLD, PROXIES, removeRpms, type OsFamily } from './os.ts';
 const rebuilds = ['rhel', 'rocky', 'almalinux', 'centos', 'ol'];
 
 /**
- * A dnf waits for another one by itself. Packages of this family follow the system's presets: nothing of ours is started or enabled. A source that is
- * broken may have nothing that is needed here.
+ * dnf waits for another dnf automatically. Packages of this family follow the systemd presets, so none of these is started or enabled.
+ * Broken repositories are skipped, because they may have nothing that is needed.
  */
 const dnf = "dnf -y -q --setopt=install_weak_deps=False '--setopt=*.skip_if_unavailable=True'";
 
@@ -49,7 +49,7 @@ ${refresh ? `${dnf} --refresh install ${sh`${packages}`}` : `${dnf} install ${sh
   removeCommand: (packages) => removeRpms(packages, 'dnf -y -q remove'),
 };
 
-/** openEuler shares the package manager and, but for iptables, the package names. */
+/** openEuler has the same package manager and, except for iptables, the same package names. */
 export const openEuler: OsFamily = {
   ...rhel,
   packageNames: { ...rhel.packageNames, iptables: 'iptables' },

@@ -1,10 +1,10 @@
 import { sh } from '../../base/quote.ts';
 import { atLeast, OLD, PROXIES, removeRpms, type OsFamily } from './os.ts';
 
-/** Presets decide about services here too. The lock is waited for by ZYPP_LOCK_TIMEOUT, in seconds. */
+/** systemd presets decide which services are enabled here too. ZYPP_LOCK_TIMEOUT is how many seconds zypper waits for the lock. */
 const zypper = 'ZYPP_LOCK_TIMEOUT=300 zypper --non-interactive --quiet';
 
-/** ZYPPER_EXIT_INF_REPOS_SKIPPED of zypper(8): a source that is broken may have nothing that is needed here. */
+/** ZYPPER_EXIT_INF_REPOS_SKIPPED in zypper(8). It is tolerated, because a broken repository may have nothing that is needed. */
 const SOURCE_SKIPPED = 106;
 
 export const suse: OsFamily = {

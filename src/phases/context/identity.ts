@@ -5,43 +5,44 @@ import { stepId, type Desired } from '../../engine/step.ts';
 import type { ClusterTraces } from '../../facts/facts.ts';
 import { stagesTaken } from '../../pki/rotation.ts';
 import { plannedHosts, stateOf, type Context } from './context.ts';
+import { rotationOf } from './intent.ts';
 import { identityStep, sharedStep } from '../steps/step-ids.ts';
 
-/** Where a host keeps the id of its cluster. */
+/** The file in which a host stores its cluster's id. */
 const ID_FILE = `${VAR}/cluster-id`;
 
-/** Who a cluster is. Names do not count: two clusters may have the same. */
+/** Identifies a cluster. The name is not part of it, because two clusters may share one. */
 export interface Identity {
   /** 32 hex digits. */
   id: string | undefined;
-  /** sha256 of the certificate of the `kubernetes` authority. */
+  /** The SHA-256 of the `kubernetes` CA certificate. */
   authority: string | undefined;
 }
 
 /**
- * The id of a cluster whose authority this is: the beginning of its fingerprint. It is made once, from the first authority, and kept; a cluster
- * that was installed before there were ids gets the same.
+ * Derives a cluster id from the start of the CA's fingerprint. The id is derived once, from the first CA, and then kept. A cluster that was
+ * installed before ids existed gets the same value.
  */
 export const idFrom = (authoritySha256: string): string => authoritySha256.slice(0, 32);
 
-/** Who the cluster of the state directory is; without an id: it was never installed from here. */
+/** The cluster identity in the state directory. It has no id if the cluster was never installed from this directory. */
 export function ownIdentity({ clusterId, inventory }: Pick<Context, 'clusterId' | 'inventory'>): Identity {
   const authority = inventory.authorities.kubernetes?.certificateSha256;
   return { id: clusterId ?? (authority === undefined ? undefined : idFrom(authority)), authority };
 }
 
-/** Who a host says that its cluster is. */
+/** The cluster identity that a host reports. */
 export function identityOf({ id, authority }: ClusterTraces): Identity {
   return { id: id ?? (authority === undefined ? undefined : idFrom(authority)), authority };
 }
 
-/** Name and id, in words. */
-export function clusterWords(traces: ClusterTraces): string {
+/** The cluster's name and id, for messages. */
+export function describeCluster(traces: ClusterTraces): string {
   const { id } = identityOf(traces);
   return `${traces.name ?? 'a cluster'}${id === undefined ? '' : ` (id ${id})`}`;
 }
 
-/** Whether a host is of this cluster. One without id and authority has a record alone, of an installation that had only begun. */
+/** Whether a host belongs to this cluster. A host with neither id nor CA has only the record of an installation that had just begun. */
 export function isSameCluster(traces: ClusterTraces, own: Identity & { name: string }): boolean {
   if (traces.id !== undefined) return traces.id === own.id;
   if (traces.authority !== undefined) return traces.authority === own.authority || idFrom(traces.authority) === own.id;
@@ -65,18 +66,18 @@ export function recordIdentity(context: Context): Desired[] {
   }));
 }
 
-/** Where control planes and members of etcd keep how far the keys that they have were rotated: the id is the same before and after. */
+/** Where control planes and etcd members record the rotation stage of their keys, since a rotation does not change the cluster id. */
 const STAGES_FILE = `${VAR}/rotations`;
 
 export const STAGES_PROBE = { name: 'rotations', script: `[ ! -e ${STAGES_FILE} ] || cat ${STAGES_FILE}` };
 
-/** As `stagesTaken` of the state directory that a host has its keys from. */
+/** The `stagesTaken` of the state directory that the host's keys came from. */
 export const stagesOn = (context: Context, host: Host): number =>
   isServer(host) ? Number(/^\d{1,9}/.exec(stateOf(context, host).probes[STAGES_PROBE.name] ?? '')?.[0] ?? 0) : 0;
 
-/** Tells them before they get the keys, and when the state directory has those for certain. */
+/** Records the rotation stage on the servers, after the state directory has the new keys and before the servers receive them. */
 export function recordRotations(context: Context): Desired[] {
-  const stages = stagesTaken(context.inventory) + (context.rotating?.size ?? 0);
+  const stages = stagesTaken(context.inventory) + (rotationOf(context)?.size ?? 0);
   return plannedHosts(context)
     .filter((host) => isServer(host) && (stages > 0 || stagesOn(context, host) > 0))
     .map(({ name }) => ({
@@ -88,5 +89,5 @@ export function recordRotations(context: Context): Desired[] {
     }));
 }
 
-/** What gathering looks at. */
+/** The identity files that are inspected when a host is read. */
 export const identityFiles: readonly string[] = [ID_FILE, STAGES_FILE];

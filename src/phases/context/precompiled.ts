@@ -1,5 +1,5 @@
 /**
- * What Handlebars makes of a template, by its text. The bundle has all of the package here (packaging/bundling.mjs): compiling them takes longer than the rest of
- * a small plan.
+ * Precompiled Handlebars templates, by template text. The bundled build fills this with all of the package's templates
+ * (packaging/bundling.mjs), because compiling them takes longer than the rest of a small plan.
  */
 export const precompiled: ReadonlyMap<string, TemplateSpecification> = new Map();

@@ -7,8 +7,8 @@ import { precompiled } from './precompiled.ts';
 export type Render = (template: string, data: Readonly<Record<string, unknown>>) => string;
 
 /**
- * Renders templates whose texts are passed in, keyed by their path under templates/. Nothing is HTML-escaped; a name that the data does
- * not have is an error; values that could break out of their line go through a helper: `yaml`, `json`, `flag`, `word`.
+ * Renders templates whose texts are passed in, keyed by their path under templates/. Nothing is HTML-escaped, and a name that is missing
+ * from the data is an error. Values that could break out of their line go through a helper: `yaml`, `json`, `flag` or `word`.
  */
 export function createRenderer(texts: Readonly<Record<string, string>>): Render {
   const handlebars = Handlebars.create();
@@ -22,19 +22,19 @@ export function createRenderer(texts: Readonly<Record<string, string>>): Render 
   return (template, data) => compiled(template)(data);
 }
 
-/** The JavaScript of what `precompiled` may have for this text. */
+/** The JavaScript source of the `precompiled` entry for this text. */
 export const precompile = (text: string): string => Handlebars.precompile(text, options()) as string;
 
 const options = (): CompileOptions => ({
   noEscape: true,
   strict: true,
-  // Otherwise every name in a template is first looked for among the helpers.
+  // Otherwise every name in a template is first looked up as a helper.
   knownHelpers: Object.fromEntries(Object.keys(helpers).map((name) => [name, true])),
   knownHelpersOnly: true,
 });
 
 const helpers = {
-  // JSON is a subset of YAML, so one spelling is right for both.
+  // JSON is a subset of YAML, so the same encoding works for both.
   yaml: (value: unknown) => JSON.stringify(value),
   json: (value: unknown) => JSON.stringify(value),
   flag: ({ name, value }: Flag) => unitWord(`--${name}=${value}`),

@@ -1,8 +1,10 @@
 import semver from 'semver';
-import { atKubernetes, clusterVersions, filesOf, isSupportedKubernetes, type ComponentVersions } from '../../artifacts/catalogue.ts';
-import type { Architecture, Artefact } from '../../artifacts/types.ts';
+import { addonVersions } from '../../addons/components.ts';
+import { atKubernetes, clusterVersions, filesOf, isSupportedKubernetes, type ComponentVersions } from '../../artifacts/catalog.ts';
+import type { Architecture, Artifact } from '../../artifacts/types.ts';
 import { once } from '../../base/once.ts';
-import { artefactsOf } from '../../components/declare.ts';
+import { artifactsOf } from '../../components/declare.ts';
+import type { Setup } from '../../components/provider.ts';
 import { controlPlanes, etcdMembers, isEtcdMember } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { hasData } from '../../view/members.ts';
@@ -14,15 +16,15 @@ import type { Context } from './context.ts';
 export type Versions = Pick<Context, 'versions'> & Observed;
 type HostVersions = NonNullable<Context['hostVersions']>;
 
-/** The oldest version of a daemon that runs anywhere; undefined: none does. */
+/** The oldest running version of a daemon, or undefined if it runs nowhere. */
 export const oldest = (observed: Observed, daemon: Parameters<typeof versionsOf>[1]): string | undefined =>
   versionsOf(observed, daemon)
     .map(({ version }) => version)
     .toSorted(semver.compare)[0];
 
 /**
- * The version of a host's API server. Who joins a worker reads only one of them: of the others the kubelet beside them is known, which gets a new version after
- * all API servers.
+ * The version of a host's API server. Joining a worker reads only one control plane, so for the others this uses the version of their
+ * kubelet, which is upgraded after all API servers.
  */
 export const serverVersion = (observed: Observed, { name }: Host): string | undefined =>
   runningOn(observed, name).versions['kube-apiserver'] ?? registeredNodes(observed)?.get(name)?.version?.slice(1);
@@ -33,8 +35,8 @@ const oldestServer = (observed: Observed): string | undefined =>
     .toSorted(semver.compare)[0];
 
 /**
- * Where hosts get what the cluster is to have: only etcd is never taken back, whatever goes with that version of Kubernetes. An older one does not start with
- * the data of a newer minor.
+ * Gives every host the cluster's desired versions, except that etcd is never downgraded, whichever version goes with the Kubernetes
+ * release. An older etcd does not start on the data of a newer minor version.
  *
  * @see https://etcd.io/docs/v3.6/downgrades/
  */
@@ -43,12 +45,12 @@ export function wantedVersions({ versions, ...observed }: Versions): HostVersion
 }
 
 /**
- * The same context for a verb that leaves versions alone: every host has what it runs, whatever the cluster file says and wherever an upgrade was stopped. A
- * host that runs nothing gets what the oldest API server has, with which all others work.
+ * The context for a command that changes no versions: every host keeps what it runs, regardless of the cluster file or an interrupted
+ * upgrade. A host that runs nothing gets the version of the oldest API server, which is compatible with all others.
  *
  * @see https://kubernetes.io/releases/version-skew-policy/
  */
-export function keepingVersions(context: Context): Context {
+export function withInstalledVersions(context: Context): Context {
   const { versions: wanted, ...observed } = context;
   const all = oldestServer(observed) ?? oldest(observed, 'kubelet') ?? wanted.kubernetes;
   // For an unsupported version, see refuseUnknownVersions.
@@ -59,9 +61,7 @@ export function keepingVersions(context: Context): Context {
     const runs = runningOn(observed, host.name).versions;
     const server = versionsAt(runs['kube-apiserver'] ?? all, versions);
     const etcd = etcdFor(observed, host, runs.etcd ?? server.etcd);
-    // Services of the cluster are the same everywhere.
-    const { coredns, metricsServer } = versions;
-    return { ...versionsAt(runs.kubelet ?? all, versions), kubernetes: server.kubernetes, etcd, coredns, metricsServer };
+    return { ...versionsAt(runs.kubelet ?? all, versions), kubernetes: server.kubernetes, etcd, ...addonVersions(versions) };
   });
   return { ...context, versions, hostVersions };
 }
@@ -69,7 +69,7 @@ export function keepingVersions(context: Context): Context {
 const eachHost = ({ cluster }: Observed, versions: (host: Host) => ComponentVersions): HostVersions =>
   Object.fromEntries(cluster.hosts.map((host) => [host.name, versions(host)]));
 
-/** Of the members: other control planes have an etcd too, for its etcdctl, and it says nothing of the data. */
+/** Considers only members with data. Other control planes have etcd installed just for etcdctl, so their version is irrelevant. */
 const oldestEtcd = once(
   (observed: Observed): string | undefined =>
     etcdMembers(observed.cluster)
@@ -78,7 +78,7 @@ const oldestEtcd = once(
       .toSorted(semver.compare)[0],
 );
 
-/** No older one than the host has already; nor than the oldest member, where it is to be one or has none. */
+/** Never older than the host's own etcd, nor than the oldest member if the host is a member or has no etcd yet. */
 function etcdFor(observed: Observed, host: Host, wanted: string): string {
   const own = runningOn(observed, host.name).versions.etcd;
   return noOlderThan(noOlderThan(wanted, own), isEtcdMember(host) || own === undefined ? oldestEtcd(observed) : undefined);
@@ -87,15 +87,18 @@ function etcdFor(observed: Observed, host: Host, wanted: string): string {
 export const noOlderThan = (wanted: string, least: string | undefined): string =>
   least !== undefined && semver.gt(least, wanted) ? least : wanted;
 
-/** Everything that hosts of a cluster may have while it goes from one version to another; each once. */
-export function artefactsInPlay({ versions: wanted, ...observed }: Versions, architectures: readonly Architecture[]): Artefact[] {
+/** All artifacts that hosts may have during a version change, without duplicates. */
+export function artifactsInUse(
+  { versions: wanted, providers, ...observed }: Versions & Setup,
+  architectures: readonly Architecture[],
+): Artifact[] {
   const { cluster } = observed;
   const running = (['kube-apiserver', 'kubelet'] as const).flatMap((daemon) => versionsOf(observed, daemon).map(({ version }) => version));
   const versions = new Set([cluster.kubernetes.version, ...running.filter(isSupportedKubernetes)]);
   const etcds = [wanted.etcd, ...versionsOf(observed, 'etcd').map(({ version }) => version)];
   const all = architectures.flatMap((arch) => [
-    ...[...versions].flatMap((version) => artefactsOf(atKubernetes(cluster, version), arch)),
+    ...[...versions].flatMap((version) => artifactsOf({ cluster: atKubernetes(cluster, version), providers }, arch)),
     ...etcds.map((version) => ({ name: 'etcd', version, arch, files: filesOf('etcd') })),
   ]);
-  return [...new Map(all.map((artefact) => [`${artefact.name} ${artefact.version} ${artefact.arch}`, artefact])).values()];
+  return [...new Map(all.map((artifact) => [`${artifact.name} ${artifact.version} ${artifact.arch}`, artifact])).values()];
 }

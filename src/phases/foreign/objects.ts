@@ -1,28 +1,27 @@
+import { INVENTORY_NAMESPACE, INVENTORY_PREFIX } from '../../addons/inventory.ts';
 import type { Shell } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import { ETCDCTL } from '../../components/etcd.ts';
 import { KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
-import type { WrittenObject } from '../../config/manifests.ts';
+import type { ManifestObject } from '../../config/manifests.ts';
 import type { Desired } from '../../engine/step.ts';
-import { appliedObjects, MANIFESTS_RECORD } from '../../view/objects.ts';
-import { stateOf, type Context } from '../context/context.ts';
+import { LEGACY_DIGESTS, LEGACY_MANIFESTS } from '../../formats/legacy-inventories.ts';
+import type { Context } from '../context/context.ts';
 import { RESTART_OWN, untilDone } from '../steps/manifests.ts';
 import { foreignUnits } from './units.ts';
 import { addonStep, apiStep } from '../steps/step-ids.ts';
 
 /**
- * What was written with the encryption key of another state directory cannot be read with ours. What somebody writes again by himself goes; our own
- * deployments start anew, because their pods trust the other authority. Planned where objects are unreadable now, or will be after stopForeign.
- * `applied`: the ConfigMaps that are applied again by themselves.
+ * Objects that were written with the encryption key of another state directory cannot be read. The ConfigMaps that are recreated
+ * automatically are deleted, and Slipway's Deployments restart, because their pods trust the other CA. Planned where objects are unreadable
+ * now, or will be after stopForeign.
  */
-export function dropUnreadable(context: Context, observer: Host, applied: readonly WrittenObject[]): Desired[] {
-  const { unreadable } = appliedObjects(stateOf(context, observer));
-  if (!unreadable && foreignUnits(context, observer).length === 0) return [];
+export function dropUnreadable(context: Context, observer: Host, builtIn: readonly ManifestObject[]): Desired[] {
+  if (context.addonState?.api !== 'undecryptable' && foreignUnits(context, observer).length === 0) return [];
   const ours = [
-    ...applied.map(({ metadata: { namespace = 'default', name } }) => `${namespace}/${name}`),
-    'kube-system/slipway',
-    `kube-system/${MANIFESTS_RECORD}`,
+    ...builtIn.filter(({ kind }) => kind === 'ConfigMap').map(({ namespace = 'default', name }) => `${namespace}/${name}`),
+    ...[LEGACY_DIGESTS, LEGACY_MANIFESTS].map((name) => `${INVENTORY_NAMESPACE}/${name}`),
   ];
   return [
     {
@@ -37,7 +36,7 @@ export function dropUnreadable(context: Context, observer: Host, applied: readon
   ];
 }
 
-// Last what tells that there is something to do: a run that ends before begins here again.
+// The unreadable objects are deleted last, so that an interrupted run plans this step again.
 const script = (ours: readonly string[]): Shell => `${RESTART_OWN}
 s_etcdctl() { ${ETCDCTL} "$@"; }
-${scriptOf('phases/drop-unreadable', { KUBECTL, OURS: ours })}${untilDone('s_drop', 60)}`;
+${scriptOf('phases/drop-unreadable', { KUBECTL, OURS: ours, INVENTORIES: `${INVENTORY_NAMESPACE}/${INVENTORY_PREFIX}` })}${untilDone('s_drop', 60)}`;

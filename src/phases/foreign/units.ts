@@ -2,14 +2,14 @@ import { sh } from '../../base/quote.ts';
 import { declarations } from '../../components/declare.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Desired } from '../../engine/step.ts';
-import type { Authority } from '../../pki/types.ts';
+import type { CaName } from '../../pki/types.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { referenceState } from '../issue-certificates.ts';
 import { stopForeignStep } from '../steps/step-ids.ts';
 
 /**
- * Units that run with authorities which are not ours, as after a run with a wrong state directory: another authority lies on the host, and other
- * certificates of the unit than were issued. A daemon reads its authorities when it starts and never again.
+ * The units that run with another cluster's CAs, as after a run with the wrong state directory: the host has a different CA, and the unit's
+ * certificates differ from the issued ones. A daemon reads its CAs only at startup.
  */
 export function foreignUnits(context: Context, host: Host): string[] {
   const { files, units } = stateOf(context, host);
@@ -18,7 +18,7 @@ export function foreignUnits(context: Context, host: Host): string[] {
     written.some(({ path, from }) => {
       if (!('ref' in from) || !from.ref.startsWith('authority:')) return false;
       const wanted = referenceState(context, from.ref).sha256;
-      const before = context.inventory.authorities[from.ref.slice('authority:'.length) as Authority]?.trust?.before;
+      const before = context.inventory.authorities[from.ref.slice('authority:'.length) as CaName]?.trust?.before;
       return wanted !== undefined && files[path] !== undefined && ![wanted, before].includes(files[path].sha256);
     }),
   );
@@ -33,8 +33,8 @@ export function foreignUnits(context: Context, host: Host): string[] {
 }
 
 /**
- * Stops them before anything is written. Then it shows on the host itself what still has to be started, whenever this run may end; and members of
- * etcd that do not trust each other have nothing to lose.
+ * Stops those units before anything is written, so that the host itself shows what remains to be started if the run is interrupted.
+ * Stopping is harmless for etcd members that do not trust each other.
  */
 export function stopForeign(context: Context): Desired[] {
   return plannedHosts(context).flatMap((host): Desired[] => {
@@ -50,10 +50,11 @@ export function stopForeign(context: Context): Desired[] {
         drift: true,
         action: {
           kind: 'script',
-          // Without its etcd an API server does not end for a minute and a half. What a kubelet has renewed by itself was signed there, too.
+          // etcd stops last: without it, an API server takes 90 seconds to exit. The kubelet's auto-renewed certificate is from the other
+          // CA too.
           script: [first, last]
             .flatMap((some) => (some.length === 0 ? [] : [sh`systemctl stop ${some}`]))
-            .concat(FORGET_IDENTITY)
+            .concat(DELETE_RENEWED_KUBELET_CERTS)
             .join('\n'),
         },
       },
@@ -61,7 +62,7 @@ export function stopForeign(context: Context): Desired[] {
   });
 }
 
-/** What a kubelet has renewed by itself: without it, it starts with the certificate that we gave it. */
-export const FORGET_IDENTITY = 'rm -f /var/lib/kubelet/pki/kubelet-client-*.pem';
+/** Deletes the kubelet's auto-renewed client certificates, so that it starts with the one that Slipway issued. */
+export const DELETE_RENEWED_KUBELET_CERTS = 'rm -f /var/lib/kubelet/pki/kubelet-client-*.pem';
 
 const ETCD = 'etcd.service';

@@ -3,10 +3,10 @@ import type { Phase } from '../../engine/phase.ts';
 import { waiting } from '../../engine/step.ts';
 import { endpointLists } from '../api-endpoint.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
-import { keepingVersions } from '../context/versions.ts';
+import { withInstalledVersions } from '../context/versions.ts';
 import { afterwards, reached, stepOf } from './removal.ts';
 
-/** Nobody is sent to an API server or a member of etcd that is about to stop. */
+/** Stops routing clients to an API server or etcd member that is about to stop. */
 export const leaveEndpoints: Phase<Context> = {
   id: 'leave-endpoints',
   title: 'Update the API endpoints',
@@ -15,7 +15,7 @@ export const leaveEndpoints: Phase<Context> = {
     const leaving = plannedHosts(context).filter(isServer);
     if (leaving.length === 0) return [];
     const drained = leaving.map((host) => stepOf(context, 'drain', host));
-    return endpointLists(keepingVersions(afterwards(context)), { hosts: reached(context), changed: leaving }).map((step) =>
+    return endpointLists(withInstalledVersions(afterwards(context)), { hosts: reached(context), changed: leaving }).map((step) =>
       waiting(step, { after: drained }),
     );
   },

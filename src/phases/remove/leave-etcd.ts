@@ -1,19 +1,17 @@
-import { quote } from '../../base/quote.ts';
-import { ETCDCTL, etcdctlAt } from '../../components/etcd.ts';
 import { kubeApiserver } from '../../components/kube-apiserver.ts';
-import { etcdClientUrl, isControlPlane, isEtcdMember, leasesInEtcd } from '../../components/topology.ts';
+import { podNetworkOf } from '../../components/provider.ts';
+import { etcdClientUrl, isControlPlane, isEtcdMember } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import { stepId, type Desired } from '../../engine/step.ts';
 import type { Member } from '../../view/members.ts';
 import { plannedHosts, wasRead, type Context } from '../context/context.ts';
-import { forgetUser } from '../flannel-store.ts';
-import { observerOf } from '../nodes.ts';
-import { untilDone } from '../steps/manifests.ts';
-import { reloadStep, servesStep } from '../steps/step-ids.ts';
+import { observerOf } from '../observer.ts';
+import { reloadStep, healthyStep } from '../steps/step-ids.ts';
+import { removeMember } from '../tasks/etcd-members.ts';
 import { listedMembers, memberOf, reached, staying, stepOf, type Removal } from './removal.ts';
 
-/** A control plane stops serving before its etcd goes; a member leaves while it still counts. */
+/** Stops the control plane before its etcd member is removed, and removes the member while it still counts toward quorum. */
 export function leaveEtcd({ dead }: Removal): Phase<Context> {
   return {
     id: 'leave-etcd',
@@ -24,7 +22,7 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
       const unlisted = reached(context).map(reloadStep);
       const unnamed = reached(context)
         .filter(isControlPlane)
-        .map((host) => servesStep(host, kubeApiserver));
+        .map((host) => healthyStep(host, kubeApiserver));
       return plannedHosts(context).flatMap((host): Desired[] => {
         const member = memberOf(context, host);
         const stopApi: Desired = {
@@ -39,7 +37,8 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
         };
         const isThere = !dead && wasRead(context, host);
         const serves = isThere && isControlPlane(host);
-        if (!member) return [...(serves ? [stopApi] : []), ...deleteUser(context, host)];
+        if (!member) return [...(serves ? [stopApi] : []), ...networkCleanUp(context, host)];
+        const heir = isThere ? nextLeader(context, known!.members, member) : undefined;
         return [
           ...(serves ? [stopApi] : []),
           {
@@ -47,51 +46,24 @@ export function leaveEtcd({ dead }: Removal): Phase<Context> {
             host: observerOf(context)!.name,
             concerns: host.name,
             summary: `take ${host.name} out of etcd`,
-            action: {
-              kind: 'script',
-              script: leaveScript({ host, member, heir: isThere ? heirOf(context, known!.members, member) : undefined }),
-            },
+            action: removeMember.action({ id: member.id, ...(heir && { handOver: { from: etcdClientUrl(host), to: heir.id } }) }),
             after: [stepOf(context, 'drain', host), stopApi.id, ...unnamed],
           },
-          ...deleteUser(context, host),
+          ...networkCleanUp(context, host),
         ];
       });
     },
   };
 }
 
-/** Where etcd asks its clients who they are. The host's certificate outlives its membership, which a restore may have ended. */
-function deleteUser(context: Context, host: Host): Desired[] {
-  if (!leasesInEtcd(context.cluster) || !isEtcdMember(host)) return [];
-  return [
-    {
-      id: stepOf(context, 'etcd-user', host),
-      host: observerOf(context)!.name,
-      concerns: host.name,
-      summary: `delete the user ${host.name} of etcd`,
-      action: { kind: 'script', script: forgetUser(host.name) },
-      after: [stepOf(context, 'drain', host), stepOf(context, 'leave-etcd', host)],
-    },
-  ];
+/** Deletes what the pod network stores about the member. */
+function networkCleanUp(context: Context, host: Host): Desired[] {
+  const after = [stepOf(context, 'drain', host), stepOf(context, 'leave-etcd', host)];
+  return (isEtcdMember(host) ? podNetworkOf(context).removeEtcdMember?.(context, host, after) : undefined) ?? [];
 }
 
-interface Leaving {
-  host: Host;
-  member: Member;
-  /** Who leads after it, if it leads. */
-  heir: Member | undefined;
-}
-
-function leaveScript({ host, member, heir }: Leaving): string {
-  return [
-    // A leader that just goes leaves an election behind, and requests that wait for its end. Whoever does not lead refuses this.
-    ...(heir ? [`${etcdctlAt(quote(etcdClientUrl(host)))} --command-timeout=5s move-leader ${quote(heir.id)} >/dev/null 2>&1 || :`] : []),
-    untilDone(`${ETCDCTL} --command-timeout=10s member remove ${quote(member.id)}`, 60),
-  ].join('\n');
-}
-
-/** Of the members that stay and vote, the one on the observer, else the first. */
-function heirOf(context: Context, members: readonly Member[], leaving: Member): Member | undefined {
+/** The next leader: the remaining voting member on the observer, or else the first one. */
+function nextLeader(context: Context, members: readonly Member[], leaving: Member): Member | undefined {
   const names = staying(context).map(({ name }) => name);
   const heirs = members.filter(({ id, name, started, learner }) => id !== leaving.id && started && !learner && names.includes(name));
   return heirs.find(({ name }) => name === observerOf(context)?.name) ?? heirs[0];

@@ -1,11 +1,11 @@
 import { isServer } from '../../components/topology.ts';
 import type { Phase } from '../../engine/phase.ts';
 import { waiting } from '../../engine/step.ts';
-import { admissions } from '../admission.ts';
+import { allowListSteps } from '../firewall-allow-list.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
 import { afterwards, reached, stepOf } from './removal.ts';
 
-/** What was a member of etcd is let in no more. */
+/** Removes former servers from the firewall allow-lists. */
 export const leaveFirewalls: Phase<Context> = {
   id: 'leave-firewalls',
   title: 'Update firewall allow-lists',
@@ -14,6 +14,6 @@ export const leaveFirewalls: Phase<Context> = {
     const leaving = plannedHosts(context).filter(isServer);
     if (leaving.length === 0) return [];
     const left = leaving.map((host) => stepOf(context, 'leave-etcd', host));
-    return admissions(afterwards(context), reached(context)).map((step) => waiting(step, { after: left }));
+    return allowListSteps(afterwards(context), reached(context)).map((step) => waiting(step, { after: left }));
   },
 };

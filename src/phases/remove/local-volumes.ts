@@ -1,20 +1,20 @@
-import { sh, type Shell } from '../../base/quote.ts';
 import { count, list } from '../../base/words.ts';
-import { KUBECTL } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
 import type { Deletion, Desired } from '../../engine/step.ts';
 import type { StrandedVolume } from '../../view/local-data.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
-import { observerOf } from '../nodes.ts';
+import { localDataOf } from '../context/intent.ts';
+import { observerOf } from '../observer.ts';
 import { resetStep } from '../steps/step-ids.ts';
+import { deleteVolumes } from '../tasks/volumes.ts';
 import { stepOf } from './removal.ts';
 
-export const strandedVolumes = ({ localData = [] }: Context): StrandedVolume[] => localData.filter((data) => data.kind === 'volume');
+export const strandedVolumes = (context: Context): StrandedVolume[] => localDataOf(context).filter((data) => data.kind === 'volume');
 
-/** The data that the pods of a node do not take along when they leave it. */
-export function leftByPods({ localData = [] }: Context, { name: host }: Host): Deletion[] {
-  return localData
+/** The data that a node's pods lose when they move to another node. */
+export function podDataLosses(context: Context, { name: host }: Host): Deletion[] {
+  return localDataOf(context)
     .filter(({ node }) => node === host)
     .flatMap((data): Deletion[] => {
       if (data.kind === 'scratch') return [{ host, what: `emptyDir or ephemeral data of pod ${data.pod} (${list(data.names)})` }];
@@ -39,7 +39,7 @@ export const deleteLocalVolumes: Phase<Context> = {
           host: observerOf(context)!.name,
           concerns: host.name,
           summary: `delete ${count(volumes.length, 'local volume')} of ${host.name}`,
-          action: { kind: 'script', script: volumes.map(deleteScript).join('\n') },
+          action: deleteVolumes.action({ volumes: volumes.map(({ name, claim }) => ({ name, claim })) }),
           deletes: volumes.map(({ name, claim }) => ({
             host: host.name,
             what: `PersistentVolume ${name}${claim ? ` and its claim ${claim.namespace}/${claim.name}` : ''}`,
@@ -49,10 +49,3 @@ export const deleteLocalVolumes: Phase<Context> = {
       ];
     }),
 };
-
-const DELETE: Shell = `${KUBECTL} delete --ignore-not-found --wait=false`;
-
-/** The claim first: a run that is interrupted in between finds the volume again. */
-const deleteScript = ({ name, claim }: StrandedVolume): Shell =>
-  (claim ? `${DELETE} ${sh`--namespace=${claim.namespace} persistentvolumeclaim/${claim.name}`}\n` : '') +
-  `${DELETE} ${sh`persistentvolume/${name}`}`;

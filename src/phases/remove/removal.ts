@@ -3,19 +3,16 @@ import type { Phase } from '../../engine/phase.ts';
 import { waiting, type StepId } from '../../engine/step.ts';
 import { knownMembers, peerUrl, type KnownMembers, type Member } from '../../view/members.ts';
 import { oncePerContext, plannedHosts, wasRead, type Context } from '../context/context.ts';
-import { observerOf } from '../nodes.ts';
+import { observerOf } from '../observer.ts';
+import type { DrainOptions } from '../steps/drain.ts';
 import { removalStep, type RemovalPart } from '../steps/step-ids.ts';
 
-export interface Removal {
-  /** The hosts are gone for ever: nothing is done on them. */
+export interface Removal extends DrainOptions {
+  /** The hosts are permanently gone, so nothing runs on them. */
   dead: boolean;
-  /** Pods without a controller are deleted too, and disruption budgets are not asked. */
-  force: boolean;
-  /** How long pods may take to leave, in seconds. */
-  timeout: number;
 }
 
-/** What the observer does for a host that leaves; nothing is planned of it that is done already. */
+/** The id of a step that the observer runs for a departing host. Steps that are already done are not planned. */
 export const stepOf = (context: Context, what: RemovalPart, host: Host): StepId => removalStep(observerOf(context)!, what, host);
 
 export function staying(context: Context): Host[] {
@@ -23,27 +20,27 @@ export function staying(context: Context): Host[] {
   return context.cluster.hosts.filter((host) => !leaving.has(host));
 }
 
-/** The same with the cluster that is left. */
+/** The context with only the remaining hosts. */
 export const afterwards = (context: Context): Context => ({ ...context, cluster: { ...context.cluster, hosts: staying(context) } });
 export const reached = (context: Context): Host[] => staying(context).filter((host) => wasRead(context, host));
 
-/** The members of etcd as a control plane that stays lists them: it is one of those that takes a member out. */
+/** The etcd members as listed by a remaining control plane, since one of those performs the removal. */
 export const listedMembers = oncePerContext((context): KnownMembers | undefined => knownMembers(afterwards(context)));
 
-/** What a host is to etcd, whatever roles its line has. One that has never started has no name yet. */
+/** The host's etcd member, regardless of its roles in the cluster file. A member that has never started has no name yet. */
 export const memberOf = (context: Context, host: Host): Member | undefined =>
   listedMembers(context)?.members.find((one) => one.name === host.name || (one.name === '' && isAt(host, one)));
 
 const isAt = (host: Host, member: Member): boolean => host.privateAddress !== undefined && member.peerUrl === peerUrl(host);
 
-/** A phase of reset, once the cluster needs the host no more. */
-export function onceLeft(phase: Phase<Context>): Phase<Context> {
+/** Runs a reset phase after the host has been drained and removed from etcd. */
+export function afterLeaving(phase: Phase<Context>): Phase<Context> {
   return afterSteps(phase, (context, host) => [stepOf(context, 'drain', host), stepOf(context, 'leave-etcd', host)]);
 }
 
-/** A phase of reset, once the cluster knows nothing of the host any more either. */
-export function onceForgotten(phase: Phase<Context>): Phase<Context> {
-  return afterSteps(onceLeft(phase), (context, host) => [stepOf(context, 'node', host)]);
+/** Like `afterLeaving`, but also waits until the host's Node is deleted. */
+export function afterNodeDeletion(phase: Phase<Context>): Phase<Context> {
+  return afterSteps(afterLeaving(phase), (context, host) => [stepOf(context, 'node', host)]);
 }
 
 function afterSteps(phase: Phase<Context>, steps: (context: Context, host: Host) => StepId[]): Phase<Context> {

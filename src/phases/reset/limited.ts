@@ -12,8 +12,8 @@ export interface Caution {
 }
 
 /**
- * What a cluster that goes on would lose with the hosts that are given back without leaving it. Nothing where all of it goes, or where it has no
- * quorum to lose: what is dead can always be given back. `healthy`: names of the members of etcd that answer.
+ * Warnings about what the remaining cluster loses if hosts are reset without being removed first. There are none if the whole cluster is
+ * reset, and a cluster that has already lost quorum can always be reset. `healthy`: the names of the etcd members that respond.
  *
  * @throws SlipwayError RESET_UNSAFE (refused).
  */

@@ -1,33 +1,31 @@
-import { basename, dirname } from 'node:path';
+import { basename } from 'node:path';
 import { packagesName } from '../../artifacts/package-names.ts';
 import type { Shell } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
+import { CNI_PLUGINS } from '../../components/cni.ts';
 import type { Leaves } from '../../components/component.ts';
-import { CNI_PLUGINS, containerdPlace, tasksIn } from '../../components/containerd.ts';
-import { CNI_CONFIG } from '../../components/cni.ts';
-import { LEASES } from '../../components/flanneld.ts';
-import { components } from '../../components/index.ts';
+import { componentsOf } from '../../components/index.ts';
+import type { Setup } from '../../components/provider.ts';
 import { BIN } from '../../components/topology.ts';
-import { ARTEFACT_NAMES } from '../../config/artefact-names.ts';
+import { ARTIFACT_NAMES } from '../../config/artifact-names.ts';
 import { GIVING, INCOMING, OPT, VAR } from '../../engine/state.ts';
-import type { Facts } from '../../facts/facts.ts';
 
 /**
- * What gives a host back, as shell text that works from the host's own record under /var/lib/slipway (`owned`: every path that we wrote or that
- * our daemons make; `before/`: what was there), so that half an installation is undone like a whole one, and twice is like once.
+ * The shell scripts that reset a host. They work from the host's own record in /var/lib/slipway (`owned`: every path that Slipway or its
+ * daemons create; `before/`: the original state), so they are idempotent and also undo a partial installation.
  */
 
-/** What all components leave of a kind, whether this cluster has them or not. */
-function left(kind: keyof Leaves, between = ' '): Shell {
-  return [...new Set(components.flatMap(({ leaves }) => leaves?.[kind] ?? []))].join(between);
+/** The leftovers of one kind from all components, including disabled ones, but not those of other providers. */
+function left(setup: Setup, kind: keyof Leaves, between = ' '): Shell {
+  return [...new Set(componentsOf(setup).flatMap(({ leaves }) => leaves?.[kind] ?? []))].join(between);
 }
 
-/** Defines a function that tells whether its argument matches one of these patterns. */
+/** Defines a shell function that tests whether its argument matches one of these patterns. */
 const matches = (name: Shell, patterns: Shell): Shell => `${name}() { case $1 in ${patterns}) ;; *) return 1 ;; esac; }`;
 
-/** What we put beside our links: artefacts, also images and packages that the catalogue does not name, what apt has fetched, and what is on its way. */
+/** What Slipway stores next to its links: artifacts, images and packages outside the catalog, apt downloads, and incomplete transfers. */
 const delivered: Shell = [
-  ...ARTEFACT_NAMES,
+  ...ARTIFACT_NAMES,
   'image-*',
   packagesName('*'),
   'apt',
@@ -36,25 +34,16 @@ const delivered: Shell = [
 ].join(' | ');
 const IS_DELIVERED = matches('s_is_delivered', delivered);
 
-const USUAL_PLACE = containerdPlace({ containerdBeside: false });
-const TASKS: Shell = dirname(tasksIn(USUAL_PLACE.state));
-
-/** Whether anything of ours is there, the packages that were installed, and the namespaces in which containerd runs something at its usual place. */
-export const OURS_PROBE = {
+/** Prints whether Slipway has installed anything on the host, and which packages. */
+export const INSTALLED_PROBE = {
   name: 'ours',
   script: `[ ! -e ${VAR}/owned ] || echo path ${VAR}/owned
 ${IS_DELIVERED}
 for s_p in ${OPT}/* ${OPT}/.[!.]*; do ! s_is_delivered "\${s_p##*/}" || { echo path ${OPT}; break; }; done
-for s_p in ${TASKS}/*; do
-  for s_t in "$s_p"/*; do [ ! -e "$s_t" ] || echo "namespace \${s_p##*/}"; break; done
-done
 sed 's/^/package /' ${VAR}/before/packages 2>/dev/null`,
 };
 
-/** Needs a running containerd, so it comes before `stopUnits`. Other programs use only a containerd at the usual place. */
-export const spareRuntime = scriptOf('phases/reset/spare-runtime', { VAR, BIN, ROOT: USUAL_PLACE.root, SOCKET: USUAL_PLACE.socket });
-
-/** All units at once but etcd, without which the API server would not end for a minute and a half. */
+/** Stops all units at once, then etcd. Without etcd, the API server would take 90 seconds to exit. */
 export const stopUnits = `
 s_units=$(sed -nE 's#^.*/systemd/system/([^/]*\\.(service|timer))$#\\1#p' ${VAR}/owned 2>/dev/null | sort -u)
 for s_u in $s_units; do SYSTEMD_OFFLINE=1 systemctl --quiet disable "$s_u" 2>/dev/null || :; done
@@ -64,34 +53,39 @@ done`;
 
 const REMOVE = scriptOf('phases/reset/remove');
 
-/** Containers outlive their runtime. */
-export const endContainers = (facts: Facts): Shell => `${matches('s_is_mount', left('mounts', ' | '))}
-${REMOVE}${scriptOf('phases/pod-cgroups')}${scriptOf('phases/reset/end-containers', { OPT, SOCKET: containerdPlace(facts).socket })}`;
+/** Terminates the containers, which keep running after their runtime stops. */
+export const endContainers = (setup: Setup): Shell => `${matches('s_is_mount', left(setup, 'mounts', ' | '))}
+${REMOVE}${scriptOf('phases/pod-cgroups')}${scriptOf('phases/reset/end-containers', { OPT })}`;
 
 const RESTORE_SYSCTLS = scriptOf('phases/reset/restore-sysctls', { VAR });
 
-/** Links, routes and rules of flannel, kube-proxy, the kubelet, CNI plugins and ours. Forwarding ends before the rules go that keep it to pods. */
-export const undoNetwork =
+/**
+ * Removes the interfaces, routes and rules of all components. Forwarding is turned off before the rules that restrict it to pods are
+ * removed.
+ */
+export const undoNetwork = (setup: Setup): Shell =>
+  `s_routed_networks() { :; ${left(setup, 'routedNetworks', '; ')}\n}\n` +
   RESTORE_SYSCTLS +
   scriptOf('phases/reset/undo-network', {
-    ...{ LINKS: left('links'), ADDRESSES: left('addresses'), TABLES: left('tables') },
-    ...{ VAR, BIN, LEASES, CNI_CONFIG },
+    ...{ LINKS: left(setup, 'links'), ADDRESSES: left(setup, 'addresses'), TABLES: left(setup, 'tables') },
+    ...{ VAR, BIN, FILES: left(setup, 'networkFiles') },
   }) +
-  scriptOf('phases/remove-rules', { CHAINS: left('chains', '|'), IPSETS: left('ipsets', '|') });
+  scriptOf('phases/remove-rules', { CHAINS: left(setup, 'chains', '|'), IPSETS: left(setup, 'ipsets', '|') });
 
-/** Patterns of the shell for directories in which files of others stay. */
-const open: Shell = components
-  .flatMap(({ openPaths = [], userDirectories = [] }) => [...openPaths, ...openPaths.map((path) => `${path}/*`), ...userDirectories])
-  .join(' | ');
+/** Shell patterns for the directories in which other programs' files stay. */
+const open: (setup: Setup) => Shell = (setup) =>
+  componentsOf(setup)
+    .flatMap(({ openPaths = [], userDirectories = [] }) => [...openPaths, ...openPaths.map((path) => `${path}/*`), ...userDirectories])
+    .join(' | ');
 
-/** Every path as it was. */
-export const restoreFiles = `${matches('s_is_open', open)}
-${matches('s_is_data', left('data', ' | '))}
+/** Restores every path to its original state. */
+export const restoreFiles = (setup: Setup): Shell => `${matches('s_is_open', open(setup))}
+${matches('s_is_data', left(setup, 'data', ' | '))}
 ${IS_DELIVERED}
 ${REMOVE}${scriptOf('phases/reset/restore-files', { VAR, OPT })}`;
 
-/** Users, kernel parameters and modules, and units of others. */
+/** Restores users, kernel parameters and modules, and units that Slipway does not manage. */
 export const restoreSystem = RESTORE_SYSCTLS + scriptOf('phases/reset/restore-system', { VAR });
 
-/** Last: the record itself. */
+/** Deletes the host's record. It must run last. */
 export const forget = REMOVE + scriptOf('phases/reset/forget', { VAR });

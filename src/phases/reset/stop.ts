@@ -1,5 +1,6 @@
 import type { Shell } from '../../base/quote.ts';
 import { KILL_API_SERVER } from '../../components/kube-apiserver.ts';
+import { runtimeOf } from '../../components/provider.ts';
 import { isNode } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Phase } from '../../engine/phase.ts';
@@ -7,7 +8,7 @@ import { waiting } from '../../engine/step.ts';
 import type { Context } from '../context/context.ts';
 import { finalBackupStep } from './final-backup.ts';
 import { resetting } from './ours.ts';
-import { endContainers, spareRuntime, stopUnits } from './scripts.ts';
+import { endContainers, stopUnits } from './scripts.ts';
 
 export const stop: Phase<Context> = {
   id: 'stop',
@@ -19,12 +20,15 @@ export const stop: Phase<Context> = {
       'stop and disable every unit of the cluster',
       unitsScript,
     )(context).map((step) => waiting(step, { after: [finalBackupStep] })),
-    ...resetting('containers', 'terminate all pods', ({ facts }, host) => endContainers(facts[host.name]!))(context),
+    ...resetting('containers', 'terminate all pods', endPods)(context),
   ],
 };
 
-function unitsScript({ limit, facts }: Context, host: Host): Shell {
-  const runtime = isNode(host) && !facts[host.name]!.containerdBeside ? spareRuntime : '';
-  // With the whole cluster, nobody is left whom an API server should warn.
+const endPods = (context: Context, host: Host): Shell => runtimeOf(context).endPods(context, host, endContainers(context));
+
+function unitsScript(context: Context, host: Host): Shell {
+  const { limit, facts } = context;
+  const runtime: Shell = (isNode(host) ? runtimeOf(context).beforeReset?.(facts[host.name]!) : undefined) ?? '';
+  // When the whole cluster is reset, no client needs a graceful API server shutdown.
   return `${runtime}${limit === undefined ? KILL_API_SERVER : ''}${stopUnits}`;
 }

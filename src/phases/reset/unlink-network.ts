@@ -6,6 +6,7 @@ import { undoNetwork } from './scripts.ts';
 export const unlinkNetwork: Phase<Context> = {
   id: 'unlink-network',
   title: 'Remove the pod network',
-  summary: 'Removes interfaces, routes and packet filter chains of flannel, kube-proxy, the kubelet and Slipway; other rules are kept.',
-  plan: resetting('network', 'remove the pod network and its packet filter chains', () => undoNetwork),
+  summary:
+    'Removes interfaces, routes and packet filter chains of the pod network, kube-proxy, the kubelet and Slipway; other rules are kept.',
+  plan: resetting('network', 'remove the pod network and its packet filter chains', undoNetwork),
 };

@@ -6,10 +6,10 @@ import { stateOf, type Context } from '../context/context.ts';
 import type { Installation } from '../steps/install.ts';
 import { serves } from './turn.ts';
 
-/** A timer does not start before systemd has read its service, which has its name (systemd.timer(5), Unit=). */
+/** A timer cannot start until systemd has loaded the service of the same name (systemd.timer(5), Unit=). */
 const withTriggered = (name: string): string[] => (name.endsWith('.timer') ? [name, name.replace(/timer$/, 'service')] : [name]);
 
-/** systemd starts them whenever it starts the component's unit, and not in between. */
+/** Starts stopped companion units, which systemd starts only together with the component's unit. */
 export function stoppedCompanions(context: Context, { host, component, inputs, start, companions }: Installation): Desired[] {
   if (start === undefined || !serves(context, host, start.action.name)) return [];
   const { units } = stateOf(context, host);
@@ -20,9 +20,9 @@ export function stoppedCompanions(context: Context, { host, component, inputs, s
       host: host.name,
       summary: `start ${name}, which is ${units[name]!.active}`,
       drift: true,
-      // Behind the host's turn: one that is bound to its daemon would start that while it is to be down.
+      // After the host's rolling update, because a companion that is bound to its daemon would start the daemon while it should be down.
       lane: 'rollout',
-      // The daemon's own step has systemd read that again: nothing starts that is bound to a unit which is masked, or whose file was gone.
+      // The daemon's step reloads its unit first: a companion cannot start while the unit it is bound to is masked or has no file.
       after: [...inputs, start].map(({ id }) => id),
       action: { kind: 'script', script: `${loadUnits(...withTriggered(name))}\n${sh`systemctl start --no-block ${name}`}` },
     }));

@@ -5,7 +5,7 @@ import { inBatches } from './batches.ts';
 import { stoppedCompanions } from './companions.ts';
 import { oneByOne } from './one-by-one.ts';
 
-/** How a component's installation reaches a host, by what its component declares of its rollout. */
+/** Turns an installation into steps, using the rollout strategy that its component declares. */
 export const rolledOut = oncePerContext((context): ((installation: Installation) => Desired[]) => {
   const ways = { 'one-by-one': oneByOne(context), batches: inBatches(context) };
   return (installation) => {

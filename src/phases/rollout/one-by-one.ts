@@ -2,22 +2,14 @@ import semver from 'semver';
 import { quote, sh, type Shell } from '../../base/quote.ts';
 import { scriptOf } from '../../base/scripts.ts';
 import type { Component } from '../../components/component.ts';
-import { API_ENDPOINT_UNIT, ENDPOINT_IDENTITY, returnSeconds } from '../../components/api-endpoint.ts';
+import { API_ENDPOINT_UNIT, ENDPOINT_IDENTITY } from '../../components/api-endpoint.ts';
 import { versionsOn } from '../../components/declare.ts';
 import { etcd, etcdctlOfMember, hasDataOf, LOCAL_ETCDCTL } from '../../components/etcd.ts';
 import { serverComponents as components } from '../../components/index.ts';
 import { kubeApiserver } from '../../components/kube-apiserver.ts';
 import { node } from '../../components/node.ts';
-import {
-  controlPlanes,
-  etcdClientUrl,
-  isControlPlane,
-  isEtcdMember,
-  KUBECTL,
-  nodeAddress,
-  noticeSeconds,
-  API_PORT,
-} from '../../components/topology.ts';
+import { endpointOf } from '../../components/provider.ts';
+import { controlPlanes, etcdClientUrl, isControlPlane, KUBECTL, nodeAddress, noticeSeconds, API_PORT } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { reasonFor } from '../../engine/actions/index.ts';
 import { wantedDigest } from '../../engine/plan.ts';
@@ -28,26 +20,28 @@ import { runningOn } from '../../view/running.ts';
 import { plannedHosts, stateOf, type Context } from '../context/context.ts';
 import { foreignUnits } from '../foreign/units.ts';
 import { installOn, stepsOf, type Installation, type UnitStep } from '../steps/install.ts';
-import { savedStep, servesStep, unitStep } from '../steps/step-ids.ts';
-import { afterNodes, hasTurn } from './batches.ts';
-import { answers, healthSpecOf, trialsOf } from './server-trials.ts';
-import { API_READY, hasUnit, READYZ, restarts, RESTARTS, running, serves, type Trial } from './turn.ts';
+import { etcdSnapshotStep, healthyStep, unitStep } from '../steps/step-ids.ts';
+import { afterNodes, isInRollout } from './batches.ts';
+import { serverOrder } from './server-order.ts';
+import { answers, healthSpecOf, gateChecksOf } from './server-gates.ts';
+import { API_READY, hasUnit, READYZ, restarts, RESTARTS, running, serves, type GateCheck } from './turn.ts';
 
 const unitOf = ({ name }: Component): string => `${name}.service`;
 const carriesApi = (component: Component): boolean => component === etcd || component === kubeApiserver;
 
 /**
- * Gives what a cluster has several of, so that one may be away, its turn host by host: on a host one component after the other, and the next host only
- * when all of it is well there. Everything that they run from is replaced in the host's turn and not before, and put back when one of them does not serve
- * then. What does not serve is started at once, and the others wait for it too. Hosts that are new to the cluster are nobody's concern before they serve.
+ * The rolling update of replicated components (etcd and the control plane): one component after another on a host, and the next host only
+ * when all are healthy. A host's files are replaced only when its update starts, and are rolled back if a component is then unhealthy.
+ * Components that are not running are started immediately, and the others wait for them too. Nothing waits for hosts that are new to the
+ * cluster.
  */
 export function oneByOne(context: Context): (installation: Installation) => Desired[] {
-  const turns = turnsOf(context);
-  // Members with different authorities are no cluster that one of them could be spared from.
+  const turns = serverOrder(context, plannedHosts(context));
+  // Members with different CAs do not form a working cluster, so there is no availability to protect.
   if (turns.some((host) => foreignUnits(context, host).length > 0)) return (installation) => stepsOf([installation]);
   const shared = new Map(turns.map((host) => [host, filesOf(context, host, node).map(({ id }) => id)]));
   const intact = new Map(turns.map((host) => [host, isIntact(context, host)]));
-  const effect = takesApiAway(context, turns) ? 'the API is unavailable for a few seconds' : 'the API stays available';
+  const effect = interruptsApi(context, turns) ? 'the API is unavailable for a few seconds' : 'the API stays available';
   return (installation) => {
     const { host, component, inputs, start } = installation;
     if (start === undefined || !turns.includes(host) || !hasGate(context, host, component)) return stepsOf([installation]);
@@ -56,16 +50,16 @@ export function oneByOne(context: Context): (installation: Installation) => Desi
     const turn = {
       needs: shared.get(host)!,
       after: [
-        ...others.flatMap((other) => components.map((each) => servesStep(other, each))),
-        ...turns.map(savedStep),
+        ...others.flatMap((other) => components.map((each) => healthyStep(other, each))),
+        ...turns.map(etcdSnapshotStep),
         ...afterNodes(context),
       ],
     };
-    if (!intact.get(host)!) return mended(context, installation, turn);
+    if (!intact.get(host)!) return repaired(context, installation, turn);
     const change = `${host.name}/${convertsData(context, host, component) ? component.name : 'control-plane'}`;
     const taking = <D extends Desired>(step: D): D => ({ ...waiting(step, turn), lane: 'rollout', change });
     const restart = taking(carriesApi(component) ? { ...start, effect } : start);
-    const last: Desired = { ...gate(context, installation, trialsOf(context, host, component)), change };
+    const last: Desired = { ...gate(context, installation, gateChecksOf(context, host, component)), change };
     return [
       ...inputs.map(taking),
       ...(component === etcd
@@ -76,8 +70,8 @@ export function oneByOne(context: Context): (installation: Installation) => Desi
   };
 }
 
-/** Whether one of these hosts restarts the only API server that is there, or a member without which etcd has no quorum. */
-function takesApiAway(context: Context, turns: readonly Host[]): boolean {
+/** Whether one of these hosts restarts the only available API server, or a member that etcd needs for quorum. */
+function interruptsApi(context: Context, turns: readonly Host[]): boolean {
   const there = (hosts: readonly Host[], component: Component): number =>
     hosts.filter((host) => turns.includes(host) || serves(context, host, unitOf(component))).length;
   const members = votersOf(context);
@@ -90,15 +84,15 @@ function takesApiAway(context: Context, turns: readonly Host[]): boolean {
 }
 
 /**
- * Whether others wait for it by a step of its own. What is new serves when all of its host is up; but a worker that becomes a control plane is up only after
- * its turn as a node, which comes when the API servers serve.
+ * Whether the component has its own health gate. A new component is normally covered by the wait for all units of its host. But a worker
+ * that becomes a control plane finishes that only after its node update, which in turn waits for the API servers.
  */
 export const hasGate = (context: Context, host: Host, component: Component): boolean =>
-  hasUnit(context, host, unitOf(component)) || (component === kubeApiserver && hasTurn(context, host));
+  hasUnit(context, host, unitOf(component)) || (component === kubeApiserver && isInRollout(context, host));
 
 /**
- * Another minor of etcd converts the data as soon as the last member has it, and the one before does not start with them. So it is a change of its own, which
- * stays when an API server is put back after it.
+ * A new etcd minor version converts the data as soon as the last member runs it, and the previous version cannot start on that data. So it
+ * is a separate change, which stays in place if an API server is rolled back afterwards.
  *
  * @see https://etcd.io/docs/v3.6/upgrades/upgrade_3_6/
  */
@@ -108,8 +102,8 @@ function convertsData(context: Context, host: Host, component: Component): boole
 }
 
 /**
- * Whether everything is there that an earlier run has put there: otherwise there is nothing to put back, one component is no help to another, and what is
- * missing comes at once; only the restarts have their turns.
+ * Whether the host still has everything that an earlier run installed. If not, there is nothing to roll back to and the components cannot
+ * rely on each other, so missing files are written immediately and only the restarts follow the rolling update.
  */
 function isIntact(context: Context, host: Host): boolean {
   const state = stateOf(context, host);
@@ -119,9 +113,9 @@ function isIntact(context: Context, host: Host): boolean {
     if (state.files[action.path] === undefined && state.links[action.path] === undefined) return false;
     if (state.recorded[id] !== wantedDigest(step)) return true;
     if (action.kind === 'link') return reasonFor(action, state) === undefined;
-    // A certificate that is to be renewed is what it was.
+    // A certificate that is due for renewal still counts as intact.
     if ('ref' in action.content) return true;
-    // So is the file of a unit that is restarted for one: it differs in what its process is started from.
+    // So does the unit file of a daemon that restarts for a renewal: only its input digest differs.
     const runs = start && state.units[start.action.name]?.digest;
     const text = runs ? action.content.text.replace(start.action.digest, runs) : action.content.text;
     return [action.content.text, text].some((each) => reasonFor({ ...action, content: { text: each } }, state) === undefined);
@@ -129,9 +123,9 @@ function isIntact(context: Context, host: Host): boolean {
   return installOn(context, host, ...components).every(({ inputs, start }) => inputs.every((step) => isThere(step, start)));
 }
 
-function mended(context: Context, installation: Installation, turn: Pick<Desired, 'needs' | 'after'>): Desired[] {
+function repaired(context: Context, installation: Installation, turn: Pick<Desired, 'needs' | 'after'>): Desired[] {
   const { host, component, inputs, start } = installation;
-  // An API server is restarted with its member of etcd.
+  // An API server is restarted together with its local etcd member.
   const restarted = component === etcd ? [etcd, kubeApiserver] : [component];
   const files = filesOf(context, host, ...restarted).map(({ id }) => id);
   const restart: UnitStep = { ...waiting(waiting(start!, { needs: files }), turn), lane: 'rollout' };
@@ -139,22 +133,8 @@ function mended(context: Context, installation: Installation, turn: Pick<Desired
 }
 
 /**
- * Members of etcd before control planes without one, which may show it certificates of an authority that is new to it. Of both what is broken first: the
- * others cannot be spared before it is back.
- */
-function turnsOf(context: Context): Host[] {
-  const broken = (host: Host): boolean =>
-    components.some((component) => hasUnit(context, host, unitOf(component)) && !serves(context, host, unitOf(component)));
-  const hosts = plannedHosts(context);
-  return [hosts.filter(isEtcdMember), hosts.filter((host) => isControlPlane(host) && !isEtcdMember(host))].flatMap((some) => [
-    ...some.filter(broken),
-    ...some.filter((host) => !broken(host)),
-  ]);
-}
-
-/**
- * An API server beside its member of etcd leaves the load balancers and ends before it, and comes back after it: without etcd it would fail what it is
- * asked, and take a minute and a half to end.
+ * The local API server leaves the load balancers and stops before its etcd member, and starts after it. Without etcd it would fail requests
+ * and take 90 seconds to exit.
  */
 function withApiServer(context: Context, host: Host, step: UnitStep): UnitStep {
   if (!isControlPlane(host) || !serves(context, host, unitOf(kubeApiserver))) return step;
@@ -162,9 +142,9 @@ function withApiServer(context: Context, host: Host, step: UnitStep): UnitStep {
 }
 
 /**
- * Without a leader etcd answers nobody for as long as an election takes; handed over, it drops the writes of a few milliseconds. A member that does not take it
- * is no reason to stop: then there is an election. `heirs`: whom to ask, in this order; who has had his turn already keeps it, and the last in turn keeps
- * it longest.
+ * Transfers leadership before a restart. An election blocks etcd while it lasts, whereas a transfer drops only a few milliseconds of
+ * writes. A failed transfer is not an error; it just leads to an election. `heirs`: the candidates in order of preference. An updated host
+ * can keep the leadership, and otherwise the last host to be updated keeps it longest.
  *
  * @see https://etcd.io/docs/v3.6/dev-guide/api_reference_v3/ (MoveLeader)
  */
@@ -184,15 +164,15 @@ function handOver(host: Host, heirs: readonly Host[]): Desired {
   };
 }
 
-/** `trials`: only of a gate that ends a change, where there is a before. */
-function gate(context: Context, { host, component }: Installation, trials: readonly Trial[] = []): Desired {
+/** `gateChecks` apply only to a gate that ends a change, which has an earlier state to compare with. */
+function gate(context: Context, { host, component }: Installation, gateChecks: readonly GateCheck[] = []): Desired {
   const unit = unitStep(host, component);
   const notes = [
     ...(isControlPlane(host) && carriesApi(component) ? [`${CLUSTER} >${KNOWN}`] : []),
-    ...trials.flatMap(({ before }) => before ?? []),
+    ...gateChecks.flatMap(({ before }) => before ?? []),
   ];
   return {
-    id: servesStep(host, component),
+    id: healthyStep(host, component),
     host: host.name,
     summary: `wait until ${component.name} is healthy${hasUnit(context, host, unitOf(component)) ? ' again' : ''}`,
     action: {
@@ -200,8 +180,9 @@ function gate(context: Context, { host, component }: Installation, trials: reado
       ...(notes.length > 0 ? { before: notes.join('\n') } : {}),
       ...(convertsData(context, host, component) ? { irreversible: hasDataOf(versionsOn(context, host).etcd) } : {}),
       ...(component === etcd ? holdsQuorum(context, host) : {}),
-      condition: [healthOf(context, host, component), ...trials.map(({ condition }) => condition)].join('\n'),
-      timeoutSeconds: context.cluster.rollout.timeoutSeconds + noticeSeconds(context.cluster) + returnSeconds(context.cluster),
+      condition: [healthOf(context, host, component), ...gateChecks.map(({ condition }) => condition)].join('\n'),
+      timeoutSeconds:
+        context.cluster.rollout.timeoutSeconds + noticeSeconds(context.cluster) + endpointOf(context).returnSeconds(context.cluster),
       units: [unitOf(component)],
       restarts: RESTARTS,
     },
@@ -212,8 +193,8 @@ function gate(context: Context, { host, component }: Installation, trials: reado
 }
 
 /**
- * Another member may be lost during the turn of this one, which then must not be restarted to be put back. Where none could be spared from the beginning,
- * the change itself took the quorum away, and so may the way back.
+ * If another member fails during this one's update, this one must not be restarted for a rollback. If no member could be spared to begin
+ * with, the change itself interrupted quorum, and the rollback may do so too.
  */
 function holdsQuorum(context: Context, host: Host): Pick<WaitAction, 'indispensable'> {
   const members = votersOf(context);
@@ -225,20 +206,20 @@ ${sh`[ "$(for s_url in ${others.map(etcdClientUrl)}; do ! s_healthy "$s_url" || 
   return { indispensable: { unit: unitOf(etcd), condition } };
 }
 
-/** Everything of these components but their start. */
+/** All steps of these components except their start. */
 function filesOf(context: Context, host: Host, ...wanted: readonly Component[]): Desired[] {
   return installOn(context, host, ...wanted).flatMap(({ inputs }) => inputs);
 }
 
-/** What no other cluster has. */
+/** Prints a value that is unique to the cluster. */
 const CLUSTER = `${KUBECTL} get namespace kube-system -o 'jsonpath={.metadata.uid}' --request-timeout=5s`;
-/** What it was before the change, where the API answered then. */
+/** Stores that value from before the change, if the API responded then. */
 const KNOWN = `${KEPT}/cluster`;
 
 /**
- * It answers those beside it, and the load balancers: at the address where they ask, and as whom. All of them are given the time to
- * notice: so none of them is without a server. What has lost its objects, or asks
- * another etcd, answers all of them, and serves nobody.
+ * Checks that the API server responds locally, and at the address and with the credentials that the load balancers use. It then gives them
+ * time to notice, so that none is left without a backend. It also checks the cluster's identity, because a server that has lost its objects
+ * or uses another etcd would pass the other checks.
  */
 function apiServes(context: Context, host: Host): string {
   const unit = unitOf(kubeApiserver);
@@ -247,10 +228,10 @@ function apiServes(context: Context, host: Host): string {
 ${API_READY}
 ${READYZ} ${sh`--server=${`https://${nodeAddress(host)}:${API_PORT}`}`} --tls-server-name=kubernetes ${identity} || { echo ${quote(`${unit} is ready, but not reachable for the load balancers`)}; exit 1; }
 [ ! -s ${KNOWN} ] || [ "$(${CLUSTER})" = "$(cat ${KNOWN})" ] || { echo ${quote(`${unit} is ready, but does not have the objects of this cluster`)}; exit 1; }
-${returnSeconds(context.cluster) === 0 ? '' : readyFor(unit, returnSeconds(context.cluster))}`;
+${endpointOf(context).returnSeconds(context.cluster) === 0 ? '' : readyFor(unit, endpointOf(context).returnSeconds(context.cluster))}`;
 }
 
-/** Such a unit becomes active when it is ready. */
+/** Fails until the unit has been ready for this long. The unit becomes active only when it is ready. */
 const readyFor = (unit: string, seconds: number): string => sh`s_since=$(systemctl show -P ActiveEnterTimestampMonotonic ${unit})
 [ $(( $(cut -d. -f1 /proc/uptime) - s_since / 1000000 )) -ge ${seconds} ] || { echo ${`${unit} is ready, and the load balancer may not have noticed`}; exit 1; }`;
 
@@ -258,7 +239,7 @@ function healthOf(context: Context, host: Host, component: Component): string {
   if (component === kubeApiserver) return apiServes(context, host);
   const unit = running(unitOf(component));
   if (component === etcd) {
-    // Members that are not there do not keep the others from their turn, and a learner never calls itself healthy.
+    // Members that are down must not block the update of the others, and a learner never reports itself as healthy.
     const voters = votersOf(context);
     const members = context.cluster.hosts
       .filter((other) => other.name === host.name || (voters.includes(other) && serves(context, other, unitOf(etcd))))

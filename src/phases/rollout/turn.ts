@@ -4,28 +4,29 @@ import type { Host } from '../../config/cluster.ts';
 import { isDown, isPresent, isUp, type UnitState } from '../../engine/state.ts';
 import type { WaitAction } from '../../engine/step.ts';
 import { stateOf, type Context } from '../context/context.ts';
-import { endedUnits } from '../issue-certificates.ts';
+import { upgradeOf } from '../context/intent.ts';
+import { expiredUnits } from '../issue-certificates.ts';
 import type { Installation } from '../steps/install.ts';
 
-/** What ends so often does not come up. */
+/** A unit that restarts this many times counts as failed. */
 export const RESTARTS = 12;
 
-/** A part of a gate: what could be done before a turn can be done after it. As the fields of a WaitAction. */
-export interface Trial {
+/** A part of a health gate: whatever worked before the update must work after it. The fields are those of a WaitAction. */
+export interface GateCheck {
   before?: Shell;
   condition: Shell;
 }
 
 /**
- * On the way back the nodes have their turns before the control planes: a kubelet may not be newer than an API server.
+ * A rollback updates the nodes before the control planes, because a kubelet must not be newer than an API server.
  *
  * @see https://kubernetes.io/releases/version-skew-policy/#kubelet
  */
-export const nodesFirst = ({ upgrading }: Context): boolean => upgrading?.back === true;
+export const nodesFirst = (context: Context): boolean => upgradeOf(context)?.back === true;
 
 const stateOfUnit = (context: Context, host: Host, unit: string): UnitState | undefined => stateOf(context, host).units[unit];
 
-/** Whether systemd takes orders for the unit. */
+/** Whether systemd has loaded the unit, so that it can be started. */
 export const isLoaded = (...of: Parameters<typeof stateOfUnit>): boolean => stateOfUnit(...of)?.loaded === true;
 
 export const hasUnit = (...of: Parameters<typeof stateOfUnit>): boolean => isPresent(stateOfUnit(...of));
@@ -35,9 +36,9 @@ export const isStopped = (...of: Parameters<typeof stateOfUnit>): boolean => isD
 export const isStarting = (...of: Parameters<typeof stateOfUnit>): boolean => stateOfUnit(...of)?.starting === true;
 
 export const serves = (...[context, host, unit]: Parameters<typeof stateOfUnit>): boolean =>
-  isUp(stateOfUnit(context, host, unit)) && endedUnits(context).get(host.name)?.includes(unit) !== true;
+  isUp(stateOfUnit(context, host, unit)) && expiredUnits(context).get(host.name)?.includes(unit) !== true;
 
-/** Whether the unit serves, and runs from something else than it is to run from. */
+/** Whether the unit is running with other inputs than the desired ones. */
 export function restarts(context: Context, { host, start }: Installation): boolean {
   if (start === undefined) return false;
   const { name, digest } = start.action;
@@ -46,17 +47,17 @@ export function restarts(context: Context, { host, start }: Installation): boole
   return unit.digest !== digest || unit.replaced === true || start.action.readEdited !== undefined;
 }
 
-/** Shell text that fails unless the unit runs. A restart that was ordered and has not begun leaves it active. */
+/** Shell text that fails unless the unit is running. It also checks for a queued restart, during which the unit is still active. */
 export const running = (unit: string): string => sh`s=$(systemctl show -p ActiveState -p Job ${unit})
 case $s in *Job=[1-9]*) echo ${`${unit} is about to be restarted`}; exit 1 ;; *ActiveState=active*) ;; *) echo ${unit}": $s"; exit 1 ;; esac`;
 
 /** Shell text that succeeds when the host's own API server is ready. */
 export const READYZ: Shell = `${KUBECTL} get --raw /readyz --request-timeout=5s`;
 
-/** The same, and ends the script with a word if not. */
+/** Like READYZ, but exits the script with a message on failure. */
 export const API_READY: Shell = `${READYZ} || { echo 'kube-apiserver.service runs, and is not ready'; exit 1; }`;
 
-/** Waits for that as long as a rollout would. */
+/** Waits until the unit is running, with the rollout timeout. */
 export const untilRunning = ({ cluster }: Context, unit: string): WaitAction => ({
   kind: 'wait',
   condition: running(unit),

@@ -1,3 +1,4 @@
+import type { Clock } from '../../base/clock.ts';
 import type { LocalAction } from '../../engine/step.ts';
 import type { Kube } from '../../kube/client.ts';
 import type { Runner } from '../../remote/runner.ts';
@@ -15,8 +16,10 @@ export interface TaskTools {
   each: readonly string[];
   /** Shows a line while the task runs. */
   progress(text: string): void;
+  warn(message: string, hint: string): void;
   /** Aborted by Ctrl-C. A task that waits should then throw ABORTED; it must be safe to run again. */
   signal: AbortSignal;
+  clock: Clock;
 }
 
 /** Work on the Kubernetes API that runs on the operator's machine. Every task is listed in phases/context/tasks.ts. */

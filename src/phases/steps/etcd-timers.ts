@@ -1,12 +1,14 @@
 import type { Component } from '../../components/component.ts';
 import { etcd } from '../../components/etcd.ts';
 import { kubeApiserver } from '../../components/kube-apiserver.ts';
+import { podNetworkOf } from '../../components/provider.ts';
 import { startTimer } from '../../components/systemd.ts';
 import { controlPlanes, etcdMembers, UNITS } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import { stepId, type Desired, type StepId } from '../../engine/step.ts';
 import { stateOf, type Context } from '../context/context.ts';
-import { fileStep, flannelStoreStep, promotedStep, servesStep, unitStep } from './step-ids.ts';
+import { upgradeOf } from '../context/intent.ts';
+import { fileStep, promotedStep, healthyStep, unitStep } from './step-ids.ts';
 
 /** A timer that saves etcd's data. `probe` prints `timer active` while it runs. */
 export interface Timer {
@@ -30,22 +32,27 @@ export const timerStep = (context: Context, { host, component, inputs, timer, su
   host: host.name,
   summary,
   action: { kind: 'script', script: startTimer(timer.name, timer.service), done: { probe: timer.probe, lines: ['timer active'] } },
-  // A run may have ended between the file and this.
+  // A run may have been interrupted between writing the file and this step.
   ...(stateOf(context, host).units[timer.name]?.needsReload ? { found: 'systemd has not read the changed timer' } : {}),
   needs: inputs.map(({ id }) => id),
   triggeredBy: [fileStep(host, component, `${UNITS}/${timer.name}`)],
 });
 
-/** Snapshots and backups are labeled with the Kubernetes version: during an upgrade their scripts change only once all API servers run the new one. */
-export const versionServes = ({ upgrading, cluster }: Context): StepId[] =>
-  upgrading ? controlPlanes(cluster).flatMap((host) => [unitStep(host, kubeApiserver), servesStep(host, kubeApiserver)]) : [];
+/**
+ * Snapshots and backups are labeled with the Kubernetes version: during an upgrade their scripts change only once all API servers run the
+ * new one.
+ */
+export const afterApiUpgrade = (context: Context): StepId[] =>
+  upgradeOf(context)
+    ? controlPlanes(context.cluster).flatMap((host) => [unitStep(host, kubeApiserver), healthyStep(host, kubeApiserver)])
+    : [];
 
 /** The steps after which a run no longer disturbs a snapshot: all members are started, promoted, and have their etcd users. */
-export const etcdServes = ({ cluster }: Context): StepId[] => [
-  ...etcdMembers(cluster).flatMap((member) => [
+export const afterEtcdReady = (context: Context): StepId[] => [
+  ...etcdMembers(context.cluster).flatMap((member) => [
     unitStep(member, etcd),
-    servesStep(member, etcd),
-    ...controlPlanes(cluster).map((by) => promotedStep(by, member)),
+    healthyStep(member, etcd),
+    ...controlPlanes(context.cluster).map((by) => promotedStep(by, member)),
   ]),
-  ...controlPlanes(cluster).map(flannelStoreStep),
+  ...(podNetworkOf(context).etcdSetup?.(context) ?? []),
 ];

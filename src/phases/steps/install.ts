@@ -1,17 +1,18 @@
 import semver from 'semver';
-import { filesOf } from '../../artifacts/catalogue.ts';
+import { filesOf } from '../../artifacts/catalog.ts';
 import { once, onceForEqual } from '../../base/once.ts';
 import { declarations, versionsOn, type Declared } from '../../components/declare.ts';
-import { components } from '../../components/index.ts';
+import { componentsOf } from '../../components/index.ts';
+import type { Setup } from '../../components/provider.ts';
 import { BIN } from '../../components/topology.ts';
 import type { Companion, Component, FileSpec, Flag, Reference, UnitSpec } from '../../components/component.ts';
 import type { Host } from '../../config/cluster.ts';
-import { isOfOtherBytes } from '../../engine/actions/file.ts';
+import { hasOtherContent } from '../../engine/actions/file.ts';
 import { digestOf, wantedDigest } from '../../engine/plan.ts';
 import type { HostState } from '../../engine/state.ts';
 import { stepId, waiting, type Content, type Desired, type FileAction, type StepId, type UnitAction } from '../../engine/step.ts';
 import { predatesStart } from '../../view/start-times.ts';
-import { artefactVersion, lockedDigest, packageSteps } from '../deliver-artifacts.ts';
+import { artifactVersion, lockedDigest, packageSteps } from '../deliver-artifacts.ts';
 import { foreignUnits } from '../foreign/units.ts';
 import { certificateState, referenceState } from '../issue-certificates.ts';
 import { oncePerContext, plannedHosts, stateOf, type Context } from '../context/context.ts';
@@ -19,25 +20,25 @@ import { withExtra } from './extra-flags.ts';
 import { deliveryStep, fileStep, issueStep, sharedStep, stopForeignStep, unitStep } from './step-ids.ts';
 import { inHostWording } from './wording.ts';
 
-/** A start, with everything that the process was started from. */
+/** The step that starts a unit, with the digest of the process's inputs. */
 export type UnitStep = Desired & { action: UnitAction };
 
-/** What brings one component to one host. */
+/** The steps that install one component on one host. */
 export interface Installation {
   host: Host;
   component: Component;
-  /** What its unit runs from: users, directories, files, links, kernel parameters, and the unit's own file last. */
+  /** The unit's inputs: users, directories, files, links, kernel parameters, and finally the unit file. */
   inputs: readonly Desired[];
   start: UnitStep | undefined;
   companions: readonly Companion[];
 }
 
-/** The one way in which components get onto their hosts, host by host. */
+/** The installations of these components on all planned hosts. Every component is installed this way. */
 export function install(context: Context, ...wanted: readonly Component[]): Installation[] {
   return plannedHosts(context).flatMap((host) => installOn(context, host, ...wanted));
 }
 
-/** The same for one host, whether it is planned for or not. */
+/** Like `install`, for one host, even if it is outside the plan. */
 export function installOn(context: Context, host: Host, ...wanted: readonly Component[]): Installation[] {
   const known = installations(context);
   if (!known.has(host.name))
@@ -48,7 +49,7 @@ export function installOn(context: Context, host: Host, ...wanted: readonly Comp
   return known.get(host.name)!.filter(({ component }) => wanted.includes(component));
 }
 
-/** By host: every phase asks for its own part, and a host has one way to all of them. */
+/** A cache by host name: a host's installations are computed together, and each phase picks its own. */
 const installations = oncePerContext(() => new Map<string, Installation[]>());
 
 export const stepsOf = (installations: readonly Installation[]): Desired[] =>
@@ -69,14 +70,14 @@ function installationOf(context: Context, host: Host, { component, declaration }
     directories = [],
     files = [],
     certificates = [],
-    artefacts = [],
+    artifacts = [],
     links = {},
     conveniences = {},
     sysctls,
     unit,
     companions = [],
   } = declaration;
-  const delivered = artefacts.map((name) => deliveryStep(host, name));
+  const delivered = artifacts.map((name) => deliveryStep(host, name));
 
   if (user) add(own('user'), `create the system user ${user.name}`, { kind: 'user', ...user });
   for (const { path, mode, owner = 'root:root' } of directories)
@@ -117,8 +118,8 @@ function installationOf(context: Context, host: Host, { component, declaration }
     add(own(`link${path}`), `point ${path} to ${target}`, { kind: 'link', path, target, needs: delivered });
   for (const [path, target] of Object.entries(conveniences))
     add(own(`link${path}`), `point ${path} to ${target}, unless something is there`, { kind: 'link', path, target, once: true });
-  for (const name of artefacts) {
-    const version = artefactVersion(context, host, name);
+  for (const name of artifacts) {
+    const version = artifactVersion(context, host, name);
     for (const file of isLinked(name) ? filesOf(name) : []) {
       add(own(`link/${file}`), `switch ${file} to ${version}`, {
         kind: 'link',
@@ -171,10 +172,10 @@ function installationOf(context: Context, host: Host, { component, declaration }
     wanted: digesting(component).wanted({ action: process(wish) }),
     triggeredBy: [
       unitFile.id,
-      ...artefacts.filter((name) => lockedDigest(context, host, name) !== undefined).map((name) => deliveryStep(host, name)),
+      ...artifacts.filter((name) => lockedDigest(context, host, name) !== undefined).map((name) => deliveryStep(host, name)),
       ...(foreignUnits(context, host).includes(unit.name) ? [stopForeignStep(host)] : []),
     ],
-    // A package manager takes its time: what needs it waits there, and nothing else on the host waits for it.
+    // Package managers are slow, so a unit that needs packages waits in their lane without blocking the host's other steps.
     ...(packages.length === 0 ? { needs: delivered } : { lane: 'packages' as const, needs: [...packages, ...steps.map(({ id }) => id)] }),
   };
   return { host, component, inputs: steps, start, companions };
@@ -187,15 +188,15 @@ function editsReadBy(
 ): string[] {
   if (state.units[name]?.digest !== digest) return [];
   return steps.flatMap(({ action }) =>
-    action.kind === 'file' && readAtStart.has(action.path) && isOfOtherBytes(action, state) && predatesStart(state, action.path, name)
+    action.kind === 'file' && readAtStart.has(action.path) && hasOtherContent(action, state) && predatesStart(state, action.path, name)
       ? action.path
       : [],
   );
 }
 
-/** CNI plugins are found by their directory, images are imported: neither is a command. */
-function isLinked(artefact: string): boolean {
-  return artefact !== 'cni-plugins' && !artefact.startsWith('image-');
+/** CNI plugins are found by directory and images are imported, so neither needs a link in the bin directory. */
+function isLinked(artifact: string): boolean {
+  return artifact !== 'cni-plugins' && !artifact.startsWith('image-');
 }
 
 function fileActionOf(context: Context, file: FileSpec, { id, state }: { id: StepId; state: HostState }): FileAction {
@@ -214,25 +215,25 @@ function fileActionOf(context: Context, file: FileSpec, { id, state }: { id: Ste
   return inHostWording(state, from.template, (word) => ({ id, action: writing({ text: word(text) }) })).action;
 }
 
-/** Most units run from the same on every host. */
+/** Memoized per component, because most units have the same inputs on every host. */
 const digesting = once((_: Component) => ({ inputs: onceForEqual(digestOf), wanted: onceForEqual(wantedDigest) }));
 
-/** What a unit runs from, rendered. */
+/** A unit's rendered inputs. */
 interface Inputs extends Declared {
-  /** Of the unit's own file, without a digest. */
+  /** The text of the unit file, without the digest. */
   text: string;
   contents: readonly { file: FileSpec; content: Content }[];
 }
 
 /**
- * `digest`: of everything that the daemon reads when it starts and does not read again by itself; `wish`: the same without how often any of it was issued, which
- * goes up each time that a run is interrupted between issue and arrival.
+ * `digest` covers everything that the daemon reads at startup and does not reload. `wish` is the same without the generations of
+ * certificates and keys, which increase whenever a run is interrupted between issuing and delivery.
  */
 function unitDigests(context: Context, host: Host, { component, declaration, text, contents }: Inputs): { digest: string; wish: string } {
-  const { unit, certificates = [], artefacts = [] } = declaration;
+  const { unit, certificates = [], artifacts = [] } = declaration;
   const digestAs = (of: 'process' | 'wish'): string => {
     const issued = (generation: number): number[] => (of === 'process' ? [generation] : []);
-    // Hosts know the one that signs by the name of those that are accepted: it was the same until there could be two.
+    // Existing hosts have digests that name the signer as `authority:`, from when the signing CA and the trusted CAs were always the same.
     const referred = (ref: Reference): string =>
       [ref.replace(/^signer:/, 'authority:'), ...issued(referenceState(context, ref).generation)].join(' ');
     return digesting(component).inputs({
@@ -241,7 +242,8 @@ function unitDigests(context: Context, host: Host, { component, declaration, tex
         .filter(({ file }) => !file.reloaded)
         .map(({ file, content }) => [file.path, 'text' in content ? content.text : referred(content.ref as Reference)]),
       ...(of === 'process' && isReplaced(context, unit!) ? { reads: unit!.reads!.map(referred) } : {}),
-      artefacts: artefacts.map((name) => [name, artefactVersion(context, host, name)]),
+      // These keys are part of the digest: respelling one restarts every daemon of every cluster.
+      artefacts: artifacts.map((name) => [name, artifactVersion(context, host, name)]),
       certificates: certificates
         .filter(({ name }) => unit!.restartOnRenewal?.includes(name))
         .map((certificate) => [certificate.name, ...issued(certificateState(context, host, certificate).generation)]),
@@ -250,11 +252,11 @@ function unitDigests(context: Context, host: Host, { component, declaration, tex
   return { digest: digestAs('process'), wish: digestAs('wish') };
 }
 
-/** Whether anything that the daemon reads was replaced since the cluster was made: until then nothing restarts for it. */
+/** Whether anything that the daemon reads has been rotated since the cluster was created. Until then, these files cause no restart. */
 const isReplaced = (context: Context, { reads = [] }: UnitSpec): boolean =>
   reads.some((ref) => referenceState(context, ref).generation > 1);
 
-/** The text of a unit's file by the digest of its inputs. */
+/** Returns a function that renders the unit file for a given input digest. */
 function unitRenderer(
   context: Context,
   host: Host,
@@ -263,7 +265,7 @@ function unitRenderer(
   const { kubernetes, kubelet } = versionsOn(context, host);
   const extra = context.cluster.components[component.name]?.args ?? {};
   const flags = withExtra(flagsFor(unit.flags ?? [], component.rollout === 'batches' ? kubelet : kubernetes), extra);
-  // No unit can have this character.
+  // NUL is a safe placeholder, because no unit file can contain it.
   const around = context.render(unit.template, { ...unit.data, flags, inputs: '\0', replaced: isReplaced(context, unit) }).split('\0');
   return (inputs) => around.join(inputs);
 }
@@ -275,7 +277,7 @@ export function flagsFor(flags: readonly Flag[], kubernetesVersion: string): Fla
   );
 }
 
-/** All paths below which files may lie that we wrote, for gathering and reset. */
-export function ownedRoots(): string[] {
-  return [...new Set(components.flatMap(({ ownedPaths }) => ownedPaths))].sort();
+/** All paths that may contain files written by Slipway, for host inspection and reset. */
+export function ownedRoots(setup: Setup): string[] {
+  return [...new Set(componentsOf(setup).flatMap(({ ownedPaths }) => ownedPaths))].sort();
 }

@@ -13,12 +13,16 @@ import { isLearner } from '../../view/members.ts';
 import { runningOn } from '../../view/running.ts';
 import { snapshotName, snapshots, SNAPSHOTS, versionBefore, versionsRunning } from '../../view/upgrades.ts';
 import { plannedHosts, type Context } from '../context/context.ts';
-import { artefactNames } from '../deliver-artifacts.ts';
-import { neededForTurn } from '../rollout/node-gate.ts';
+import { upgradeOf } from '../context/intent.ts';
+import { artifactNames } from '../deliver-artifacts.ts';
+import { rolloutArtifacts } from '../rollout/node-gate.ts';
 import { hasUnit } from '../rollout/turn.ts';
-import { deliveryStep, savedStep, unitStep } from '../steps/step-ids.ts';
+import { deliveryStep, etcdSnapshotStep, unitStep } from '../steps/step-ids.ts';
 
-/** The last thing that is done before what serves gets another version of Kubernetes or etcd: everybody has all bytes, and there is something to go back to. */
+/**
+ * The last step before running components get another Kubernetes or etcd version. Afterwards every host has its artifacts, and there is a
+ * snapshot to roll back to.
+ */
 export const saveEtcd: Phase<Context> = {
   id: 'save-etcd',
   title: 'Save an etcd snapshot',
@@ -26,29 +30,33 @@ export const saveEtcd: Phase<Context> = {
   plan(context): Desired[] {
     const planned = plannedHosts(context);
     const host = planned.find((each) => isEtcdMember(each) && hasUnit(context, each, `${etcd.name}.service`) && !isLearner(context, each));
-    if (host === undefined || (context.upgrading === undefined && !planned.some((each) => getsOtherEtcd(context, each)))) return [];
+    if (host === undefined || (upgradeOf(context) === undefined && !planned.some((each) => getsOtherEtcd(context, each)))) return [];
     const to = context.versions.kubernetes;
     const running = versionsRunning(context);
-    const from = running.every((version) => version === to) ? to : context.upgrading?.back ? running.at(-1)! : (versionLeft(context) ?? to);
+    const from = running.every((version) => version === to)
+      ? to
+      : upgradeOf(context)?.back
+        ? running.at(-1)!
+        : (upgradeSourceVersion(context) ?? to);
     const file = `${SNAPSHOTS}/${snapshotName({ from, to })}`;
-    // An upgrade that goes on would save what has happened since it began.
+    // A resumed upgrade keeps the existing snapshot, which has the state from before it began.
     const keeps = from !== to && running.includes(to) ? sh`[ ! -s ${file} ] || exit 0\n` : '';
     const save =
       context.render(SNAPSHOT_SCRIPT.template, SNAPSHOT_SCRIPT.data) +
       scriptOf('phases/keep-snapshot', { DIRECTORY: SNAPSHOTS, FILE: file, OUTDATED: outdatedBy(file, context, host) });
     return [
       {
-        id: savedStep(host),
+        id: etcdSnapshotStep(host),
         host: host.name,
         summary: `save a snapshot of etcd in ${file}, and verify it`,
         action: {
           kind: 'script',
-          // In a shell of its own, which lowers its priority.
+          // In a separate shell, because the script lowers its own priority.
           script: keeps + sh`sh -c ${save}`,
           timeoutSeconds: 3600,
         },
         after: planned.flatMap((each) =>
-          [...artefactNames(context, each), ...neededForTurn(context, each)].map((name) => deliveryStep(each, name)),
+          [...artifactNames(context, each), ...rolloutArtifacts(context, each)].map((name) => deliveryStep(each, name)),
         ),
         onlyIfAny: planned.flatMap((each) => serverComponents.map((component) => unitStep(each, component))),
         lane: 'api',
@@ -62,15 +70,15 @@ function getsOtherEtcd(context: Context, host: Host): boolean {
   return isEtcdMember(host) && runs !== undefined && runs !== versionsOn(context, host).etcd;
 }
 
-/** The snapshots of a host that make room for a new one: all but that of its last upgrade, which a way back may want. */
+/** The host's snapshots that the new one replaces: all except that of its last upgrade, which a rollback may need. */
 function outdatedBy(file: string, context: Context, { name }: Host): string[] {
   const others = snapshots(context).filter(({ host, path }) => host === name && path !== file);
   const last = others.findLast(({ from, to }) => semver.gt(to, from));
   return others.filter((snapshot) => snapshot !== last).map(({ path }) => path);
 }
 
-/** The version that an upgrade comes from, also where all API servers had their turn before it was stopped. */
-export function versionLeft(context: Context): string | undefined {
+/** The version that an upgrade started from, even if it was interrupted after all API servers were upgraded. */
+export function upgradeSourceVersion(context: Context): string | undefined {
   const to = context.versions.kubernetes;
   const now = oldest(context, 'kube-apiserver');
   return now === undefined || now === to ? versionBefore(context, to) : now;

@@ -3,14 +3,14 @@ import { sha256Of } from '../../base/digest.ts';
 import { issueCertificate, type IssuedPair } from '../issue.ts';
 import { issuerOf, signsElsewhere } from '../rotation.ts';
 import { requestFile } from '../state-files.ts';
-import { answerTo, endsEarlier, keyLost, specDigest, specFields, unsigned } from '../status.ts';
+import { answerTo, expiryJitterDays, keyLost, specDigest, specFields, unsigned } from '../status.ts';
 import type { CertificateSpec, Inventory, Issued } from '../types.ts';
 import type { Cas } from './cas.ts';
 import type { Store } from './store.ts';
 
 /**
- * Node.js handles all finished crypto jobs in one turn of its event loop. Without a limit, the certificates of a thousand hosts would block timers for
- * half a minute, and the hosts would drop their locks for lack of heartbeats.
+ * Node.js handles all finished crypto jobs in one turn of its event loop. Without a limit, the certificates of a thousand hosts would block
+ * timers for half a minute, and the hosts would drop their locks for lack of heartbeats.
  */
 const CONCURRENCY = 16;
 
@@ -27,7 +27,9 @@ export function certificatesOf(store: Store, cas: Cas): Certificates {
   const { now } = store;
   const pairs = new Map<string, IssuedPair>();
   const limit = pLimit(CONCURRENCY);
-  /** Records that no snapshot shares, and that can be changed in place. Copying thousands for each certificate would take quadratic time. */
+  /**
+   * Records that no snapshot shares, and that can be changed in place. Copying thousands for each certificate would take quadratic time.
+   */
   let unshared: Record<string, Issued> | undefined;
 
   function record(key: string, spec: CertificateSpec, pair: IssuedPair): void {
@@ -65,7 +67,7 @@ export function certificatesOf(store: Store, cas: Cas): Certificates {
       const pair = signsElsewhere(issuerOf(store.inventory, spec.authority))
         ? await externallySigned(key, spec)
         : await limit(async () =>
-            issueCertificate(spec, await cas.signer(spec.authority), { now: now(), earlier: endsEarlier(key, spec) }),
+            issueCertificate(spec, await cas.signer(spec.authority), { now: now(), earlier: expiryJitterDays(key, spec) }),
           );
       record(key, spec, pair);
       pairs.set(key, pair);

@@ -42,7 +42,7 @@ export async function acceptedSecrets(store: Store, name: Rotatable): Promise<{ 
 export async function advanceSecret(store: Store, name: SecretName): Promise<void> {
   const record = store.inventory.secrets[name]!;
   const stage = nextStage(record);
-  const added = stage === 'add' ? await writeSecret(store, { name, generation: record.generation + 1 }, await makers[name]()) : undefined;
+  const added = stage === 'add' ? await writeSecret(store, { name, generation: record.generation + 1 }, makers[name]()) : undefined;
   setRecord(store, name, { ...advanced<SecretRecord>(record, store.now(), added), ...(stage === 'drop' && { oldestSince: store.now() }) });
 }
 

@@ -8,7 +8,7 @@ import { formatInventory, parseInventory } from '../inventory.ts';
 import { lockDirectory } from '../lock.ts';
 import { makePrivateDirectory, removeTemporaryFiles, writePrivateFile } from '../private-files.ts';
 import {
-  changedMeanwhile,
+  stateChangedError,
   examine,
   filesOf,
   INVENTORY,
@@ -88,7 +88,7 @@ export async function openStore(directory: string, { cluster, now = Date.now, ci
     await makePrivateDirectory(directory);
     const release = await lockDirectory(at('lock'));
     try {
-      if (((await readKeyFile(directory)) === undefined) !== (store.cipher === undefined)) throw changedMeanwhile(directory);
+      if (((await readKeyFile(directory)) === undefined) !== (store.cipher === undefined)) throw stateChangedError(directory);
       const text = await readInventory(directory);
       const changed = text !== savedText;
       if (changed) {
@@ -154,7 +154,7 @@ export async function openStore(directory: string, { cluster, now = Date.now, ci
     },
     async lockUnchanged() {
       const { changed } = await store.acquire();
-      if (changed && !changeAccepted) throw changedMeanwhile(at(INVENTORY));
+      if (changed && !changeAccepted) throw stateChangedError(at(INVENTORY));
     },
     async claim() {
       if (savedText !== undefined || (await readInventory(directory)) !== undefined) return store.lockUnchanged();

@@ -5,7 +5,7 @@ import type { LoadedCluster } from '../../config/parse.ts';
 import type { OpenCluster } from './cluster.ts';
 
 /**
- * What the hosts get of this machine's files for their scheduled backups, by reference. Asks no host. Throws BACKUP_FILE_UNREADABLE and
+ * Reads the local files that hosts need for scheduled backups, keyed by reference. Connects to no host. Throws BACKUP_FILE_UNREADABLE and
  * BACKUP_CREDENTIALS_INVALID (usage).
  */
 export async function readBackupFiles({ cluster, locate }: Pick<LoadedCluster, 'cluster' | 'locate'>): Promise<Map<string, Buffer>> {
@@ -20,7 +20,7 @@ export async function readBackupFiles({ cluster, locate }: Pick<LoadedCluster, '
   return files;
 }
 
-/** The same, or none of them and a warning: the next backups are no reason not to restore this one. */
+/** Like readBackupFiles, but only warns and returns no files if one is unreadable: future backups must not block a restore. */
 export async function backupFilesIfThere(open: Pick<OpenCluster, 'cluster' | 'locate' | 'emit'>): Promise<Map<string, Buffer>> {
   return readBackupFiles(open).catch((error: unknown) => {
     if (!isSlipwayError(error) || error.code !== 'BACKUP_FILE_UNREADABLE') throw error;
@@ -45,7 +45,7 @@ async function read(path: string, where: Where): Promise<Buffer> {
   });
 }
 
-/** Of all that may be in such a file, the hosts get one access key: a line for its id, and one for its secret. */
+/** Extracts only the default access key from a credentials file, for the hosts: one line for its id and one for its secret. */
 function accessKey(bytes: Buffer, where: Where): Buffer {
   const all = bytes
     .toString()

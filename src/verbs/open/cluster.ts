@@ -1,80 +1,72 @@
 import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
+import { isAddonImage } from '../../artifacts/addon-artifacts.ts';
+import type { SourceTools } from '../../addons/charts/tools.ts';
 import { isPackages } from '../../artifacts/package-names.ts';
-import type { Store } from '../../artifacts/store.ts';
 import { SlipwayError } from '../../base/errors.ts';
+import type { CheckTools } from '../../checks/tools.ts';
 import { preflightChecks } from '../../checks/preflight/index.ts';
 import { upgradeChecks } from '../../checks/upgrade/index.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { LoadedCluster } from '../../config/parse.ts';
 import { didYouMean } from '../../config/suggest.ts';
-import type { Emit } from '../../engine/events.ts';
 import type { LockInfo } from '../../engine/lock.ts';
 import type { Gathered } from '../../engine/pipeline.ts';
 import type { Context } from '../../phases/context/context.ts';
 import { gather, hostsToRead, type GatherOptions } from '../../phases/context/gather.ts';
-import { stateDirectory, type State } from '../../pki/state.ts';
+import { stateDirectory } from '../../pki/state.ts';
+import { providers } from '../../providers/index.ts';
 import { createFleet, type FleetOptions } from '../../remote/fleet.ts';
 import type { Runner, RunnerStats } from '../../remote/runner.ts';
 import { FIXED_CHECK } from '../fixed-in-backup.ts';
-import { identityProblem, type IdentityOptions } from '../guards/identity.ts';
+import { identityProblem, type IdentityOptions } from '../../checks/guards/identity.ts';
 import { readNodeNames } from '../node-names.ts';
 import { refuseMoved } from './limit.ts';
+import { sourceToolsFor } from './source-tools.ts';
 import { openAnyState } from './state.ts';
-import { bundleOf, storeFor, type Bundle, type Environment } from './store.ts';
+import { bundleOf, storeFor, type Environment } from './store.ts';
 import { targetsOf } from './targets.ts';
 import { loadTemplates } from './templates.ts';
 
 /** An opened cluster: everything that one run of a verb needs, closed in one place. */
-export interface OpenCluster extends Pick<LoadedCluster, 'cluster' | 'locate'> {
-  /** The cluster file as it was named, for messages. */
-  file: string;
+export interface OpenCluster extends CheckTools, Pick<LoadedCluster, 'cluster' | 'locate'> {
   lock: LockInfo;
-  /** Names of the only hosts that may be planned for, as in the file; undefined: all. */
+  /** The only hosts to plan for, by their names in the cluster file. Undefined: all hosts. */
   limit: readonly string[] | undefined;
-  /** Ids of preflight checks that are left out. */
-  skipCheck: readonly string[];
-  store: Store;
-  /** Where the cluster file takes its artefacts from a bundle. */
-  bundle: Bundle | undefined;
-  state: State;
-  emit: Emit;
-  /** Aborted when the work is to end where it is safe. */
-  stop: AbortSignal;
-  /** Reads the hosts. Throws what identityProblem finds, except for a verb that only looks. */
+  /** For rendering charts and kustomizations. With `pin`, what is fetched for the first time is added to cluster.lock. */
+  sourceTools(options: { pin: boolean }): SourceTools;
+  /** Reads the hosts. Throws what identityProblem finds, except for read-only verbs. */
   gather(whom?: Whom): Promise<Gathered<Context>>;
-  /** By normalised name, after `gather`; by the name in the file before. */
-  runner(host: string): Promise<Runner>;
   readonly stats: Record<string, RunnerStats>;
-  /** As performance.now() gives it. */
+  /** The start time, from performance.now(). */
   start: number;
   close(): Promise<void>;
 }
 
-/** Whom a verb reads besides the hosts of its limit, and whom it goes on without. */
+/** Which hosts a verb reads besides those of its limit, and which it may skip. */
 export interface Whom extends Pick<GatherOptions, 'reach' | 'without' | 'restoredEtcd'> {
-  /** Which hosts of another cluster pass nevertheless. */
+  /** Which hosts of another cluster are accepted anyway. */
   strangers?: Pick<IdentityOptions, 'accepted' | 'undoing' | 'restoring'>;
 }
 
 export interface OpenOptions extends Pick<OpenCluster, 'file' | 'emit' | 'stop'>, Pick<FleetOptions, 'prompts' | 'log'> {
-  /** The cluster as its file says, or as it is going to say. */
+  /** The cluster as its file describes it, including any edit that the verb is about to make. */
   loaded: LoadedCluster;
   verb: string;
   limit?: readonly string[] | undefined;
-  /** The words of which the limit was made. */
+  /** The command-line arguments that the limit was parsed from. */
   given?: readonly string[];
   skipCheck?: readonly string[];
   env: Environment;
-  /** The variables with passwords, which `env` lacks. */
+  /** The environment variables that hold passwords, which are not in `env`. */
   secrets?: Environment;
-  /** `user@machine`, for others who find the hosts locked. */
+  /** `user@machine`, shown to other operators who find the hosts locked. */
   operator: string;
-  /** Asked for the passphrase of a state directory that is encrypted. */
+  /** Called for the passphrase if the state directory is encrypted. */
   passphrase(): Promise<string>;
 }
 
-/** Opens the state directory, the artefacts and the way to the hosts. No host is asked before `gather` or `runner`. */
+/** Opens the state directory and the artifact store, and prepares the SSH connections. No host is contacted before `gather` or `runner`. */
 export async function openCluster({
   loaded,
   file,
@@ -98,7 +90,7 @@ export async function openCluster({
   const bundle = bundleOf(cluster, { clusterFile, env });
   const render = loadTemplates();
   const fleet = createFleet(await targetsOf(cluster), { prompts, signal: stop, log });
-  /** Normalised name to the name in the file, as the hosts were read last. */
+  /** Maps normalized host names to the names in the cluster file, as of the last gather. */
   let loadedName = new Map<string, string>();
   const run = randomBytes(6).toString('hex');
   let started = false;
@@ -119,6 +111,7 @@ export async function openCluster({
   for (const message of state.warnings) emit({ code: 'warning', message });
   return {
     ...{ cluster, locate, file, limit, skipCheck, store, bundle, state, emit, stop, runner, stats, start },
+    sourceTools: ({ pin }) => sourceToolsFor(cluster, { clusterFile, env, secrets, signal: stop, ...(pin ? {} : { lock: 'leave' }) }),
     lock: { run, operator, verb: `slipway ${verb}`, since: new Date().toISOString() },
     gather: async ({ reach, without, restoredEtcd, strangers } = {}) => {
       const { needed, useful, observers } = hostsToRead(cluster, limit, reach);
@@ -126,10 +119,10 @@ export async function openCluster({
       if (!started) emit({ code: 'run.started', verb, run, cluster: cluster.name, hosts });
       started = true;
       const gathered = await gather({
-        ...{ cluster, limit, reach, without, restoredEtcd, store, state, render, emit },
-        // What hosts have called themselves before does not decide who is asked.
+        ...{ cluster, providers, limit, reach, without, restoredEtcd, store, state, render, emit },
+        // Connects by the name in the cluster file, not by a name that a host reported earlier.
         runner: ({ name }: Host) => connect(name, name),
-        packages: (await bundle?.artefacts())?.filter(isPackages),
+        packages: (await bundle?.artifacts())?.filter((entry) => isPackages(entry) || isAddonImage(entry)),
         nodeNames: await readNodeNames(state.directory),
         now: Date.now(),
       });

@@ -5,13 +5,13 @@ import { wasRead, type Context } from '../../phases/context/context.ts';
 import { stateDirectory } from '../../pki/state.ts';
 import { readNodeNames } from '../node-names.ts';
 
-/** Whom a word of the command line may mean. */
+/** The hosts that a command-line argument may refer to. */
 export interface KnownHosts extends Pick<Cluster, 'hosts'> {
-  /** As Context.nodeNames: plans and hints call the hosts so. */
+  /** As Context.nodeNames: the names that plans and hints use. */
   nodeNames?: Readonly<Record<string, string>>;
 }
 
-/** Looks into the state directory beside `file` only for words that the file does not have. Throws as readNodeNames. */
+/** Reads the state directory next to `file` only if an argument matches no host in the cluster file. Throws as readNodeNames. */
 export async function knownHosts(
   { name, hosts }: Cluster,
   { file, given }: { file: string; given: readonly string[] },
@@ -20,8 +20,8 @@ export async function knownHosts(
 }
 
 /**
- * The hosts that --limit names, in the order of the file; with ! before them, all but these. Undefined without a limit. Throws HOST_UNKNOWN (usage)
- * for all names at once that are not there, LIMIT_EMPTY (usage) when no host is left.
+ * The hosts that --limit selects, in cluster file order; a leading ! excludes a host. Undefined without a limit. Throws HOST_UNKNOWN
+ * (usage) with all unknown names, and LIMIT_EMPTY (usage) if no host is left.
  */
 export function limitTo(cluster: KnownHosts, given: readonly string[]): readonly string[] | undefined {
   if (given.length === 0) return undefined;
@@ -35,15 +35,15 @@ export function limitTo(cluster: KnownHosts, given: readonly string[]): readonly
   throw new SlipwayError(`${what}no host is left`, { code: 'LIMIT_EMPTY', category: 'usage', hint: `hosts: ${names.join(', ')}` });
 }
 
-/** Hosts that a verb is told, in the order of the file. Throws HOST_UNKNOWN (usage). */
-export function hostsTold(cluster: KnownHosts, given: readonly string[]): string[] {
+/** The hosts given as arguments to a verb, in cluster file order. Throws HOST_UNKNOWN (usage). */
+export function hostsFromArguments(cluster: KnownHosts, given: readonly string[]): string[] {
   const named = hostsNamed(cluster, split(given), '');
   return cluster.hosts.flatMap(({ name }) => (named.includes(name) ? [name] : []));
 }
 
 /**
- * What was noted holds only while the hosts agree: they may have changed places since. `hosts` are those of the file.
- *
+ * Refuses a recorded node name that the host no longer reports, because hosts may have swapped addresses. `hosts` are
+ * those of the cluster file.
  * @throws SlipwayError HOST_NAME_INVALID (refused).
  */
 export function refuseMoved(context: Context, { hosts, given }: { hosts: readonly Host[]; given: readonly string[] }): void {
@@ -73,7 +73,10 @@ function inFile(hosts: readonly Host[], word: string): Host[] {
   return named.length > 0 ? named : hosts.filter(({ address }) => address === word);
 }
 
-/** For each word, the host as the cluster file calls it: by name, or by address where it gives no name. What the file says goes before what was noted. `what` begins the error. */
+/**
+ * Resolves each argument to the host's name in the cluster file, which is its address if it has no name. The file takes precedence over
+ * recorded node names. `what` is the prefix of error messages.
+ */
 function hostsNamed({ hosts, nodeNames = {} }: KnownHosts, words: readonly string[], what: string): string[] {
   const names = hosts.map(({ name }) => name);
   const noted = (word: string): Host | undefined => hosts.find(({ named, address }) => !named && nodeNames[address] === word);

@@ -23,8 +23,8 @@ const MANIFEST_NAME = /\.(ya?ml|json)$/;
 const OPEN_FILES = 16;
 
 /**
- * Reads the files of spec.addons.manifests and, in its directories and their subdirectories, all .yaml, .yml and .json files in order of name. Connects to no
- * host. Throws MANIFEST_UNREADABLE, MANIFEST_TOO_LARGE, MANIFEST_INVALID or MANIFEST_EMPTY (usage).
+ * Reads the files of spec.addons.manifests and, in its directories and their subdirectories, all .yaml, .yml and .json files in order of
+ * name. Connects to no host. Throws MANIFEST_UNREADABLE, MANIFEST_TOO_LARGE, MANIFEST_INVALID or MANIFEST_EMPTY (usage).
  */
 export async function readManifests({ cluster, locate }: Pick<LoadedCluster, 'cluster' | 'locate'>): Promise<Manifests> {
   const named = cluster.addons.manifests.map((path, index) => ({ path, where: locate(['spec', 'addons', 'manifests', index], false) }));

@@ -4,11 +4,11 @@ import { KEY_FILE, readKeyFile } from '../../pki/state-files.ts';
 
 interface Opening {
   cluster: string;
-  /** Asked when the directory is encrypted. */
+  /** Called if the directory is encrypted. */
   passphrase(): Promise<string>;
 }
 
-/** Most directories do without, and every command opens one. */
+/** Loaded lazily: every command opens a state directory, and most are not encrypted. */
 const encryption = (): Promise<typeof import('../../backup/state-cipher.ts')> => import('../../backup/state-cipher.ts');
 
 /** Opens a state directory, encrypted or not. Throws STATE_PASSPHRASE_WRONG (usage), and as openState. */
@@ -22,7 +22,7 @@ export async function openAnyState(directory: string, { cluster, passphrase }: O
   });
 }
 
-/** `there`: it was encrypted already, but for what an interruption has left. */
+/** Returns `there` if the directory was already encrypted, apart from what an interrupted run left behind. */
 export async function encryptState(
   directory: string,
   { cluster, passphrase }: { cluster: string; passphrase(kind: 'new' | 'known'): Promise<string> },
@@ -42,7 +42,7 @@ export async function encryptState(
   }
 }
 
-/** `there`: it lies in the clear already. */
+/** Returns `there` if the directory is already unencrypted. */
 export async function decryptState(directory: string, opening: Opening): Promise<'done' | 'there'> {
   if ((await readKeyFile(directory)) === undefined) return 'there';
   const state = await openAnyState(directory, opening);

@@ -1,15 +1,12 @@
-import { dirname, join } from 'node:path';
-import { readContents, requireInBundle, verifyOnce, type Contents } from '../../artifacts/bundle.ts';
-import type { ReadOptions } from '../../artifacts/bundle-file.ts';
+import { readContents, requireInBundle, verifyOnce, type Bundle } from '../../artifacts/bundle.ts';
 import { defaultCacheDirectory } from '../../artifacts/directories.ts';
-import { checkAgainstLock, readLock, requireLocked } from '../../artifacts/lock-file.ts';
+import { checkAgainstLock, lockPathOf, readLock, requireLocked } from '../../artifacts/lock-file.ts';
 import { sourceFor, type OnWarning } from '../../artifacts/sources.ts';
 import { createStore, type Store } from '../../artifacts/store.ts';
-import type { Artefact, LockedArtefact } from '../../artifacts/types.ts';
 import { SlipwayError, isSlipwayError } from '../../base/errors.ts';
 import type { Cluster } from '../../config/cluster.ts';
 
-/** Environment variables, as the operator has them. */
+/** The operator's environment variables. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface ClusterPlace {
@@ -18,12 +15,10 @@ export interface ClusterPlace {
   env: Environment;
 }
 
-/** `cluster.lock` beside the cluster file. */
-export function lockPathOf(clusterFile: string): string {
-  return join(dirname(clusterFile), 'cluster.lock');
-}
-
-/** The artefacts of a cluster file: its source, its lock, this user's cache. Whoever carried a bundle could have changed it: only the lock vouches for it. */
+/**
+ * The artifact store of a cluster file: its source, its lock and this user's cache. A bundle could have been modified in transit, so only
+ * artifacts in the lock are trusted.
+ */
 export function storeFor(
   cluster: Pick<Cluster, 'artifacts'>,
   { clusterFile, env, secrets, onWarning }: ClusterPlace & { secrets?: Environment | undefined; onWarning?: OnWarning },
@@ -34,17 +29,6 @@ export function storeFor(
     lockPath: lockPathOf(clusterFile),
     lockedOnly: bundlePathOf(cluster) !== undefined,
   });
-}
-
-/** The bundle that a cluster file takes its artefacts from. */
-export interface Bundle {
-  path: string;
-  /** Reads every byte once, and compares with cluster.lock. Throws ARTIFACT_BUNDLE_MISSING, ARTIFACT_BUNDLE_INVALID, ARTIFACT_LOCK_MISMATCH. */
-  verify(options?: ReadOptions): Promise<Contents>;
-  /** Throws ARTIFACT_NOT_IN_BUNDLE and ARTIFACT_NOT_LOCKED (refused), each for all that is missing at once. */
-  require(wanted: readonly Artefact[]): Promise<void>;
-  /** What is in it; nothing when there is no usable bundle any more: what is installed needs it no longer. */
-  artefacts(): Promise<readonly LockedArtefact[]>;
 }
 
 export function bundlePathOf({ artifacts: { source } }: Pick<Cluster, 'artifacts'>): string | undefined {
@@ -67,7 +51,7 @@ export function bundleOf(cluster: Pick<Cluster, 'artifacts'>, { clusterFile, env
       requireInBundle(await readContents(path), wanted, path);
       requireLocked(await readLock(lockPath), wanted, lockPath);
     },
-    async artefacts() {
+    async artifacts() {
       try {
         return (await readContents(path)).artifacts;
       } catch (error) {
@@ -78,7 +62,7 @@ export function bundleOf(cluster: Pick<Cluster, 'artifacts'>, { clusterFile, env
   };
 }
 
-/** A CI job without a way to the release sites says so once, for all its cluster files. */
+/** SLIPWAY_ARTIFACTS_SOURCE lets a CI job without access to the release sites choose the source once for all its cluster files. */
 function sourceConfig({ artifacts }: Pick<Cluster, 'artifacts'>, env: Environment): Cluster['artifacts'] {
   const wanted = env['SLIPWAY_ARTIFACTS_SOURCE'];
   if (wanted === undefined || wanted === '' || artifacts.source !== 'auto') return artifacts;

@@ -3,17 +3,17 @@ import type { Host } from '../../config/cluster.ts';
 import { stateOf, wasRead, type Context } from '../../phases/context/context.ts';
 import { everyHost } from '../../phases/context/gather.ts';
 import { certificatesOf } from '../../phases/issue-certificates.ts';
-import { certificatesIn } from '../../pki/given.ts';
+import { certificatesIn } from '../../pki/imported-ca.ts';
 import { specDigest, specFields } from '../../pki/status.ts';
-import { authorities, type Authority, type Issued } from '../../pki/types.ts';
+import { authorities, type CaName, type Issued } from '../../pki/types.ts';
 import { certificatesProbe, firstIn, textsIn } from '../../view/certificates.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 
-type Signers = ReadonlyMap<Authority, readonly X509Certificate[]>;
+type Signers = ReadonlyMap<CaName, readonly X509Certificate[]>;
 
 /**
- * Records the certificates that hosts have from recovered CAs, so that they stay in use until all hosts trust the new CAs. They are recorded as matching
- * the cluster file: any difference is corrected when the rotation replaces them.
+ * Records the certificates that hosts have from recovered CAs, so that they stay in use until all hosts trust the new CAs. They are
+ * recorded as matching the cluster file: any difference is corrected when the rotation replaces them.
  */
 export async function adoptCertificates({ state, runner }: Pick<OpenCluster, 'state' | 'runner'>, context: Context): Promise<void> {
   const recovered = authorities.filter((name) => context.inventory.authorities[name]?.recovered);

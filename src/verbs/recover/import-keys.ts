@@ -4,22 +4,22 @@ import { sh } from '../../base/quote.ts';
 import { hide } from '../../base/secrets.ts';
 import { list } from '../../base/words.ts';
 import { STATE_COPIES } from '../../components/backup.ts';
-import { asFarAsKnown, declarations } from '../../components/declare.ts';
+import { withKnownHosts, declarations } from '../../components/declare.ts';
 import { isControlPlane, servers } from '../../components/topology.ts';
 import type { Host } from '../../config/cluster.ts';
 import type { Context } from '../../phases/context/context.ts';
 import { everyHost } from '../../phases/context/gather.ts';
-import { clusterWords, identityOf, stagesOn } from '../../phases/context/identity.ts';
+import { describeCluster, identityOf, stagesOn } from '../../phases/context/identity.ts';
 import type { HostCopy } from '../../pki/host-copies.ts';
 import { recoveredFiles } from '../../pki/recovery.ts';
-import { changedMeanwhile } from '../../pki/state-files.ts';
+import { stateChangedError } from '../../pki/state-files.ts';
 import type { OpenCluster } from '../open/cluster.ts';
 import { KNOWN, namesIn } from '../state-copies.ts';
 import { adoptCertificates } from './adopt-certificates.ts';
 
 /**
- * Fills an empty state directory from the control planes and etcd members that respond. Workers are not trusted with any of it. Throws NOT_INSTALLED
- * (usage), CLUSTER_FOREIGN (refused), and as recoveredFiles.
+ * Fills an empty state directory from the control planes and etcd members that respond. Workers are not trusted with any of it. Throws
+ * NOT_INSTALLED (usage), CLUSTER_FOREIGN (refused), and as recoveredFiles.
  */
 export async function importKeys(open: OpenCluster): Promise<void> {
   const { state, cluster } = open;
@@ -44,9 +44,9 @@ export async function importKeys(open: OpenCluster): Promise<void> {
       hint: 'if you have its key or passphrase, use slipway state pull instead: it changes nothing in the cluster',
     });
   }
-  if ((await state.lock()).changed) throw changedMeanwhile(state.directory);
+  if ((await state.lock()).changed) throw stateChangedError(state.directory);
   await state.putBack(files);
-  await adoptCertificates(open, asFarAsKnown({ ...context, inventory: state.inventory() }));
+  await adoptCertificates(open, withKnownHosts({ ...context, inventory: state.inventory() }));
 }
 
 function installedServers({ cluster, facts, unread = [] }: Context): Host[] {
@@ -67,7 +67,7 @@ function clusterIdOf({ cluster, facts }: Context, hosts: readonly Host[]): strin
   const traces = hosts.map(({ name }) => facts[name]!.cluster!);
   const [id, ...others] = new Set(traces.flatMap((each) => identityOf(each).id ?? []));
   if (id !== undefined && others.length === 0 && traces.every(({ name = cluster.name }) => name === cluster.name)) return id;
-  const found = hosts.map(({ name }, i) => `${name} belongs to ${clusterWords(traces[i]!)}`);
+  const found = hosts.map(({ name }, i) => `${name} belongs to ${describeCluster(traces[i]!)}`);
   throw new SlipwayError(`the hosts are not those of one cluster named ${cluster.name}: ${list(found)}`, {
     code: 'CLUSTER_FOREIGN',
     category: 'refused',
@@ -77,7 +77,7 @@ function clusterIdOf({ cluster, facts }: Context, hosts: readonly Host[]): strin
 
 /** The files that the components of a host get from the state directory. */
 async function copiesOn(open: OpenCluster, context: Context, host: Host): Promise<(HostCopy & { ref: string })[]> {
-  const wanted = declarations(asFarAsKnown(context), host)
+  const wanted = declarations(withKnownHosts(context), host)
     .flatMap(({ declaration }) => declaration.files ?? [])
     .flatMap(({ path, from }) => ('ref' in from && /^(authority|authority-key|document):/.test(from.ref) ? [{ path, ...from }] : []));
   const script = sh`for s_f in ${wanted.map(({ path }) => path)}; do base64 -w 0 "$s_f"; echo; done`;

@@ -23,8 +23,8 @@ export interface RecoverOptions {
 export type Recovered = Pick<Rotated, 'finish' | 'waitsFor'>;
 
 /**
- * Takes over a running cluster whose state directory is lost: imports what the control planes have, then rotates to new CAs. The state directory records
- * the progress, so an interrupted recovery resumes. Undefined: the state directory is complete.
+ * Takes over a running cluster whose state directory is lost: imports what the control planes have, then rotates to new CAs. The state
+ * directory records the progress, so an interrupted recovery resumes. Undefined: the state directory is complete.
  */
 export async function recoverState(open: OpenCluster, { confirm, pause }: RecoverOptions): Promise<Recovered | undefined> {
   const { state } = open;
@@ -40,7 +40,7 @@ export async function recoverState(open: OpenCluster, { confirm, pause }: Recove
     // The new CAs come first, because only they can sign a certificate that a host lacks or that has expired.
     const lost = beingRecovered(state.inventory()).filter((name) => stageOf(state.inventory(), name) === 'add');
     if (lost.length > 0) await advance(new Set(lost), { state, context });
-    const recovered = await replaceAuthorities(open, { confirm: confirmOnce, pause });
+    const recovered = await replaceCas(open, { confirm: confirmOnce, pause });
     if (recovered.finish.kind === 'declined') await undo();
     return recovered;
   } catch (error) {
@@ -52,7 +52,7 @@ export async function recoverState(open: OpenCluster, { confirm, pause }: Recove
 }
 
 /** A CA that was in the middle of a rotation needs a second round: the first only completes that rotation. */
-async function replaceAuthorities(open: OpenCluster, { confirm, pause }: RecoverOptions): Promise<Recovered> {
+async function replaceCas(open: OpenCluster, { confirm, pause }: RecoverOptions): Promise<Recovered> {
   let finish: Finish = { kind: 'unchanged' };
   for (;;) {
     const names = beingRecovered(open.state.inventory());

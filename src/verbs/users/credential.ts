@@ -5,7 +5,7 @@ import { clientCertificate } from '../../components/kubernetes-client.ts';
 import { OPERATOR } from '../../engine/step.ts';
 import type { IssuedPair } from '../../pki/issue.ts';
 import { DEFAULT_USER } from '../../pki/kubeconfig.ts';
-import { revocableName } from '../../pki/people.ts';
+import { revocableName } from '../../pki/user-certificates.ts';
 import type { State } from '../../pki/state.ts';
 import type { CertificateSpec } from '../../pki/types.ts';
 import { bindingsFor, grantsIn, groupOf, impersonatedGroups, nameOf, objectsOf, type Access, type Grant } from './grants.ts';

@@ -20,9 +20,9 @@ const grantSchema = z.object({
 });
 
 /**
- * The rights behind a kubeconfig. Kubernetes cannot revoke a certificate, so the certificate names only a group that belongs to the grant, and deleting
- * the bindings of that group ends the access. The user's real groups are shared with others, so they are impersonated instead of named in the certificate.
- *
+ * The rights behind a kubeconfig. Kubernetes cannot revoke a certificate, so the certificate names only a group that belongs to the grant,
+ * and deleting the bindings of that group ends the access. The user's real groups are shared with others, so they are impersonated instead
+ * of named in the certificate.
  * @see https://kubernetes.io/docs/reference/access-authn-authz/user-impersonation/
  */
 export type Grant = z.output<typeof grantSchema>;
@@ -79,7 +79,10 @@ export function objectsOf(grant: Grant): RbacObject[] {
 export const isSameObject = (a: RbacObject, b: RbacObject): boolean =>
   a.kind === b.kind && a.metadata.name === b.metadata.name && a.metadata.namespace === b.metadata.namespace;
 
-/** An annotation counts only on the binding that it describes: otherwise the administrator of a namespace could plant an id for a wider grant. */
+/**
+ * An annotation counts only on the binding that it describes: otherwise the administrator of a namespace could plant an id for a wider
+ * grant.
+ */
 export const grantsIn = (bindings: readonly Binding[]): Grant[] =>
   bindings.flatMap((binding) => {
     const grant = parseJson(binding.metadata.annotations?.[ANNOTATION] ?? '', grantSchema);

@@ -2,9 +2,9 @@ import { SlipwayError } from '../../base/errors.ts';
 import { sh } from '../../base/quote.ts';
 import { list } from '../../base/words.ts';
 import { clusterAdmins } from '../../components/groups.ts';
-import { issuedToPeople } from '../../pki/people.ts';
+import { userCertificates } from '../../pki/user-certificates.ts';
 import { accepted } from '../../pki/rotation.ts';
-import type { AuthorityRecord, Inventory } from '../../pki/types.ts';
+import type { CaRecord, Inventory } from '../../pki/types.ts';
 import { bindingsFor, grantsIn, groupOf, isSameObject, objectsOf, type Access, type Binding, type Grant } from './grants.ts';
 import type { Rbac } from './rbac.ts';
 
@@ -27,7 +27,7 @@ interface Sources {
 /** The grants in the cluster, and the certificates of this state directory that need none; sorted by user. */
 export async function listUsers({ rbac, inventory, now }: Sources): Promise<UserAccess[]> {
   const { kubernetes } = inventory.authorities;
-  const trusted = kubernetes ? accepted<AuthorityRecord>(kubernetes).map(({ certificateSha256 }) => certificateSha256) : [];
+  const trusted = kubernetes ? accepted<CaRecord>(kubernetes).map(({ certificateSha256 }) => certificateSha256) : [];
   const granted = grantsIn(await rbac.bindings()).map(({ id: _, ca, ...access }) => ({
     ...access,
     valid: trusted.includes(ca) && Date.parse(access.expires) > now,
@@ -37,7 +37,7 @@ export async function listUsers({ rbac, inventory, now }: Sources): Promise<User
 }
 
 const irrevocable = (inventory: Inventory, now: number): UserAccess[] =>
-  issuedToPeople(inventory, now)
+  userCertificates(inventory, now)
     .filter(({ revocable }) => !revocable)
     .map(({ user, groups, notAfter }) => ({
       user,

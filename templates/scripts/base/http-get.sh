@@ -1,7 +1,7 @@
-# Functions that ask servers, which a bare host need not have a client for.
+# Client functions for hosts that may have no HTTP or DNS client installed.
 #
-# `s_get HOST PORT PATH [SECONDS]` prints `HTTP` and the status code, and below the body; or the reason why there was no answer. `s_ask SECONDS CLIENT WORD...`
-# does the same with another client for bash. CLIENT is http-get.bash.
+# `s_get HOST PORT PATH [SECONDS]` prints `HTTP` and the status code, followed by the body, or else the reason why there was no response.
+# `s_ask SECONDS CLIENT WORD...` does the same with any client written in bash. CLIENT is http-get.bash.
 
 s_get() { s_ask "${4:-3}" "$CLIENT" "$1" "$2" "$3"; }
 s_ask() {

@@ -1,8 +1,9 @@
-# Tries, as dry runs, the two writes that a cluster cannot run without, each as the component that makes it. Prints `accepted`; or `refused RESOURCE ERROR`
-# for each that still fails after PATIENCE seconds, and then the webhook configurations as JSON. NODE is this host's name.
+# Dry-runs the two writes that a cluster cannot run without, each impersonating the component that makes it. Prints `accepted`, or
+# `refused RESOURCE ERROR` for each write that still fails after PATIENCE seconds, followed by the webhook configurations as JSON. NODE is
+# this host's name.
 
-# The object is read as the administrator and written back unchanged. kubectl patch cannot do this: the controller manager may not patch its lease, and a node
-# may not get nodes/status.
+# The object is read as the administrator and written back unchanged. kubectl patch cannot do this: the controller manager may not patch its
+# lease, and a node may not get nodes/status.
 s_try() {
   s_resource=$1 s_path=$2; shift 2
   s_said=$($KUBECTL get --raw "$s_path" --request-timeout=4s 2>&1) &&

@@ -1,10 +1,10 @@
-# Functions for calls that are made side by side, each by `s_until WORDS PATTERN COMMAND...`: it prints the words and the answer, as soon as that is as the
-# pattern has it. What was made a moment ago may not be known everywhere yet, and a pod that is Ready may not listen yet: so it asks again, until PATIENCE
-# seconds after the first call of all, and for CALL_PATIENCE at least; where a name is not known, for DNS_PATIENCE. Its first parameter is the resolv.conf
-# of a pod. Behind http-get.sh, and s_lookup of dns-lookup.bash.
+# Functions for concurrent connectivity tests. `s_until WORDS PATTERN COMMAND...` retries COMMAND until its output matches PATTERN, then
+# prints WORDS and the output. Retries are needed because a new object may not have propagated yet, and a Ready pod may not be listening
+# yet. They stop PATIENCE seconds after the script started, but each call gets at least CALL_PATIENCE seconds, or DNS_PATIENCE after
+# NXDOMAIN. The script's first argument is a pod's resolv.conf. Requires http-get.sh and `s_lookup` (dns-lookup.bash).
 #
-# `s_call ADDRESS PORT PATH` is such a command. A connection that was begun a moment before kube-proxy wrote the rules of a Service never learns of them: the
-# first is given up after a second, and is not the last.
+# `s_call ADDRESS PORT PATH` is one such COMMAND. A connection opened just before kube-proxy wrote a Service's rules never picks them up, so
+# the first attempt times out after one second and is always retried.
 
 s_end=$(($(date +%s) + $PATIENCE))
 s_until() {
@@ -19,7 +19,7 @@ s_until() {
   printf '%s %.600s\n' "$s_words" "$s_answer"
 }
 s_call() { s_get "$@" "$s_within"; }
-# As the pod would: by what its resolv.conf says.
+# Resolves the name as the pod would, using its resolv.conf.
 s_by_name() {
   s_name=$1
   set -- $(awk '$1 == "nameserver" && !s { s = $2 } $1 == "search" { d = $2 } END { print s, d }' "$s_resolv_conf")
@@ -29,7 +29,7 @@ s_by_name() {
     *) echo "lookup of $s_name.$2 at $1: ${s_found#DNS }" ;;
   esac
 }
-# The first three domains are the cluster's own.
+# Skips the first three search domains, which are the cluster's own.
 s_search() {
   set -- $(awk '$1 == "nameserver" && !s { s = $2 } $1 == "search" { $1 = $2 = $3 = $4 = ""; d = $0 } END { print s, d }' "$s_resolv_conf")
   s_server=$1; shift
@@ -39,9 +39,10 @@ s_search() {
   done
   echo .
 }
-# Whoever refuses has been reached.
+# A refused connection also proves that the server is reachable.
 s_reach() { s_lookup "$1" '' | sed -E 's/^(DNS .*|Connection refused)$/reached/'; }
 s_resolv_conf=$1
-# A short answer that names the pod, and a long one to a long question: some packets of full size, whatever the network's.
+# Two requests: one with a short response that identifies the pod, and a large one with a large response, which produces full-size packets
+# at any MTU.
 s_who='/metrics?name[]=coredns_plugin_enabled'
 s_large=$(printf '/metrics?%4000s' '' | tr ' ' '~')

@@ -1,12 +1,13 @@
-# The logs of all pods of the trial, and a command in the last of them; `s_pods` has their names. NAMESPACE is the trial's.
-# One kubectl is asked for BURST pods, since it would make more wait, and AT_ONCE of them work side by side. A webhook may have put other containers beside ours.
+# Prints the logs of the smoke test's PODS (one name per line) in NAMESPACE, and runs a command in the last of them.
+# Each kubectl call covers BURST pods, because it would throttle more, and AT_ONCE calls run in parallel. The container is named because a
+# webhook may have injected sidecars.
 #
-# A kubelet remembers for half a minute that it refused somebody, also from before the permission; and a pod that is Ready may have said nothing yet:
-# so it asks for PATIENCE seconds. One command has COMMAND seconds: on a slow node one that is given up runs on, and slows the next.
+# Retries for PATIENCE seconds: a kubelet caches a denial for 30 s, even after the permission is granted, and a Ready pod may not have
+# logged anything yet. One exec gets COMMAND seconds: on a slow node, an abandoned exec keeps running and slows down the next.
 
 s_end=$(( $(cut -d. -f1 /proc/uptime) + $PATIENCE ))
 s_late() { [ "$(cut -d. -f1 /proc/uptime)" -ge "$s_end" ]; }
-( s_last=$(printf '%s\n' "$s_pods" | tail -1)
+( s_last=$(printf '%s\n' "$PODS" | tail -1)
   [ -n "$s_last" ] || exit 0
   until s_exec=$(timeout "$COMMAND" $KUBECTL -n "$NAMESPACE" exec "$s_last" -c echo -- /coredns -version 2>&1) && [ -n "$s_exec" ] || s_late; do sleep 0.5; done
   printf '%s\n' "${s_exec:-no answer within $COMMAND s}" | sed "s/^/exec $s_last /" ) &
@@ -17,7 +18,7 @@ s_logs_of() {
   do sleep 0.5; done
   printf '%s\n' "$s_logs" | sed 's/^/logs /'
 }
-printf '%s\n' "$s_pods" | xargs -r -n "$BURST" | {
+printf '%s\n' "$PODS" | xargs -r -n "$BURST" | {
   s_begun=0
   while read -r s_some; do
     s_logs_of $s_some &

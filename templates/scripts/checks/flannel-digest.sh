@@ -1,5 +1,6 @@
-# For clusters of many nodes: prints a digest of the subnets that this node has a way to, its own among them, when there are as many as NODES and vxlan (DEVICE) knows
-# these alone; else the lists, after PATIENCE seconds. DIGEST is that of the addresses of all nodes, and ADDRESS that of this one. POD_CIDR is where pods are.
+# For large clusters. Prints a digest of the pod subnets that this node has routes to, including its own, once there are NODES of them and
+# the forwarding database of the VXLAN device DEVICE lists exactly the other nodes. Otherwise prints the full lists after PATIENCE seconds.
+# DIGEST is the digest of all node addresses, ADDRESS is this node's address, and POD_CIDR is the pod network.
 
 s_routes() { ip -4 route show root "$POD_CIDR"; }
 s_fdb() { bridge fdb show dev "$DEVICE" 2>/dev/null; }

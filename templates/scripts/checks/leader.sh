@@ -1,8 +1,10 @@
-# Prints the lease by which one process of several leads, as soon as somebody has renewed it: `@lease SECONDS LEASE`, with `lost` before the lease where a process
-# of this host had it that has ended. After a loss of power the lease still names the process that was here before, as fresh as it was renewed last.
+# Waits for a component's leader election lease to be renewed, then prints `@lease SECONDS LEASE`. `lost` precedes the lease if it was
+# released or is held by a process of this host that has exited: after a power loss, the lease still names the old process and may look
+# fresh.
 #
-# Behind the probe of the component's health (`s_said`) and `s_started`: where it is not well, nothing is waited for. COMPONENT is its unit. Whoever leads renews the lease
-# within FRESH seconds, and TAKEOVER are needed to take that of somebody who is lost; PATIENCE are for one that nobody can read.
+# Runs after the component's health probe (`s_said`), does not wait if that failed, and requires `s_started`. COMPONENT is the unit. A
+# leader renews the lease within FRESH seconds, and taking over from a lost leader needs TAKEOVER seconds. PATIENCE is how long to wait for
+# an unreadable lease.
 
 s_since=$(s_started "$COMPONENT")
 s_age() {
@@ -12,14 +14,14 @@ s_age() {
   s_renewed=$(date -d "$s_time" +%s); s_age=$(($(date +%s) - s_renewed)) s_lost=
   case $s_lease in
     *'"holderIdentity":"'"$(hostname)"_*) [ "$s_renewed" -ge "$s_since" ] || s_lost=lost ;;
-    # Given back, and as fresh: the next one takes it in a moment.
+    # A released lease also looks fresh. The next leader acquires it shortly.
     *'"holderIdentity":""'*) s_lost=lost ;;
   esac
 }
 case $s_said in 'HTTP 200'*) s_wait=$TAKEOVER ;; *) s_wait=0 ;; esac
 s_from=$(date +%s)
 until s_age && [ "$s_age" -le "$FRESH" ] && [ -z "$s_lost" ]; do
-  # A lease that nobody can read tells nothing, however long one waits.
+  # Waiting longer does not help if the lease cannot be read.
   [ -n "$s_time" ] || [ "$s_wait" -le "$PATIENCE" ] || s_wait=$PATIENCE
   [ $(($(date +%s) - s_from)) -lt "$s_wait" ] || break
   sleep 0.5

@@ -1,5 +1,5 @@
-# Prints `scheduled SECONDS` for when TIMER was started. For the last run of SERVICE since the boot, prints `succeeded SECONDS` or `failed SECONDS WHY`
-# with the time at which it began. Times are in seconds since 1970.
+# Prints `scheduled SECONDS` with the time at which TIMER was started. For the last run of SERVICE since boot, prints `succeeded SECONDS` or
+# `failed SECONDS WHY` with its start time. Times are Unix timestamps.
 
 s_time() { s_text=$(TZ=UTC systemctl show -P "$2" "$1") && [ -n "$s_text" ] && date -d "$s_text" +%s 2>/dev/null; }
 ! s_since=$(s_time "$TIMER" ActiveEnterTimestamp) || echo "scheduled $s_since"

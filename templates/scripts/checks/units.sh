@@ -1,5 +1,5 @@
-# Prints the properties of UNITS, waits up to PATIENCE seconds for what is still starting, and looks twice where something was restarted a moment ago: a unit in
-# a crash loop is active most of the time. Then the logs of what is not well.
+# Waits up to PATIENCE seconds for UNITS that are starting or stopping, then prints their properties twice. The samples are 2 s apart if a
+# unit restarted recently, because a unit in a crash loop is active most of the time. Finally prints the logs of unhealthy units.
 
 s_show() { systemctl show -p Id,LoadState,ActiveState,SubState,Job,Result,NRestarts,ActiveEnterTimestampMonotonic $UNITS; }
 s_end=$(($(date +%s) + $PATIENCE))

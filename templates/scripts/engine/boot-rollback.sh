@@ -1,5 +1,5 @@
-# Runs early in the boot after a change was cut short, and restores what the change had replaced before any daemon starts. `s_irreversible`,
-# `s_restore_kept` and `s_disarm` are defined ahead of it.
+# Runs early in the first boot after an interrupted change, and restores the replaced files before any daemon starts. Requires
+# `s_irreversible`, `s_restore_kept` and `s_disarm`.
 
 s_duplicate() { cp -a "$1" "$2"; }
 if s_irreversible; then

@@ -1,12 +1,12 @@
-# Behind steps.sh, for steps that replace what serves: what they replace is kept until the last of them is done, and put back when one fails.
-# A script that nobody listens to any more goes on, and so do the programs that it starts; what fails to tell of itself is put back like anything
-# else that fails. With each change come `s_again`, which looks whether what was put back serves, `s_irreversible`, whether it is too late for that, and
-# `s_indispensable`, whether something that is due to be restarted for it cannot be spared.
+# Follows steps.sh, for steps that change running components. Replaced files are saved until the last step completes, and restored if a step
+# fails. The script and the programs it starts keep running when the connection is lost; a step that fails because it cannot write its
+# output is rolled back like any other. Each change defines three functions: `s_again` checks health after a rollback, `s_irreversible`
+# succeeds if it is too late to roll back, and `s_indispensable` succeeds if a rollback would restart something that must stay up.
 #
-# `s_open INDEX CHANGE UNIT...` begins one, which is about these units. `s_recall STEP...` then saves what the record says of its steps.
-# kept.sh and disarm.sh come ahead of this file.
+# `s_open INDEX CHANGE UNIT...` begins a change that affects the given units. `s_recall STEP...` then saves the record's entries for its
+# steps. Requires kept.sh and disarm.sh.
 #
-# KEPT is the directory for what is kept; RECORD is the list of what was done, where NEVER stands for the digest of what was not.
+# KEPT is the directory for saved files. RECORD is the list of completed steps, in which NEVER is the digest of a step that has not run.
 
 trap '' PIPE HUP
 s_open() {
@@ -18,13 +18,13 @@ s_open() {
   for s_u in "$@"; do
     case $(systemctl is-active "$s_u") in
       active | reloading) s_list running "$s_u $(s_invocation "$s_u")" ;;
-      # Nobody can tell what it will start from.
+      # It is unknown whether the unit will start with the old files or the new ones.
       activating | deactivating) s_list running "$s_u none" ;;
     esac
   done
 }
 s_close() { s_change=; s_disarm; rm -rf "$KEPT"; }
-# By tee, which names a full disk: the shell calls it an I/O error.
+# Uses tee because it reports a full disk as such, whereas the shell reports an I/O error.
 s_list() { s_to=$1; shift; printf '%s\n' "$@" | tee -a "$KEPT/$s_to" >/dev/null; }
 s_keep() {
   case $(stat -c %F "$1" 2>/dev/null) in '' | directory) ;; *) mkdir -p "$KEPT/files${1%/*}"; s_duplicate "$1" "$KEPT/files$1" ;; esac
@@ -32,7 +32,7 @@ s_keep() {
   sync "$KEPT/paths"
 }
 s_invocation() { systemctl show -p InvocationID "$1"; }
-# A daemon may have ended before its turn, as a scheduler does without its API server: systemd has then started it with what was new.
+# A daemon may exit before its planned restart, as the scheduler does without its API server. systemd then starts it with the new files.
 s_restarted() {
   while read -r s_u s_was; do
     grep -qwF "$s_u" "$KEPT/units" || [ "$(s_invocation "$s_u")" = "$s_was" ] || echo "$s_u"

@@ -1,26 +1,27 @@
-# Behind steps.sh, for deliveries: archives come one behind the other, by `s_obtain` and `s_share` (see obtain.sh), which are defined ahead of it.
+# Follows steps.sh, for steps that deliver archives. The archives arrive one after another. Requires `s_obtain` and `s_share` (see
+# obtain.sh).
 #
 #   s_receive INDEX STEP RECORDED NAME VERSION SIZE SHA256 DIGEST COMPRESSION [FILE MODE FILE_SHA256]
 #
-# takes one of them, checks every byte of it against its digest, unpacks it beside its place and renames it in. Unpacking goes on in the background while the
-# next archive arrives, one at a time: side by side, what is needed first would be there with the last. An archive that could not be written has left the
-# rest of itself in the stream, so that nothing comes after it. With a FILE, the archive is that file and no tar.
-# openssl, where it is, uses what the processor has for digests: it takes an eighth of sha256sum's time. All of it is done with the time that others leave: the
-# host may be serving, and where it is new, its package manager and its API server take longest.
+# receives one archive, verifies its digest, unpacks it in a staging directory and renames it into place. Unpacking runs in the background
+# while the next archive arrives, but only one at a time: in parallel, the archive needed first would be ready no sooner than the last. If
+# an archive cannot be written, its remainder is still in the stream, so no later archive is read. With FILE, the archive is that single
+# file instead of a tar. openssl is preferred because it uses the CPU's SHA extensions and takes an eighth of sha256sum's time. The work
+# runs at low priority: the host may be running workloads, and on a new host the package manager and the API server take longest.
 #
-# `s_read BYTES` copies so many of the input, and `s_zstd` and `s_gzip` undo each COMPRESSION.
+# `s_read BYTES` copies that many bytes of standard input. `s_zstd` and `s_gzip` decompress each kind of COMPRESSION.
 #
-# OPT is where deliveries live, and INCOMING where they wait: lock.sh has emptied it.
+# OPT is the installation directory. INCOMING is the staging directory, which lock.sh has emptied.
 
-# head writes 8 KiB at a time, and takes three times as long. Only GNU's dd is trusted with a pipe.
+# head writes 8 KiB at a time and takes three times as long as dd, but only GNU dd is trusted to read from a pipe.
 case $(dd --version 2>&1) in
   'dd (coreutils) '*) s_read() { dd bs=128K count="$1" iflag=count_bytes,fullblock status=none; } ;;
   *) s_read() { head -c "$1"; } ;;
 esac
-# Since 1.5.4 it has threads for reading and writing, which cost a sixth more and gain nothing ahead of a pipe.
+# Since 1.5.4, zstd uses I/O threads, which cost a sixth more and gain nothing when it writes to a pipe.
 s_unthreaded=--no-asyncio
 zstd $s_unthreaded --version >/dev/null 2>&1 || s_unthreaded=''
-# Its own checksum, a twelfth of its time, would be a second digest.
+# Skip zstd's own checksum, which takes a twelfth of its time: the digest is already verified.
 s_zstd() { nice zstd -dcq --no-check $s_unthreaded "$1"; }
 s_gzip() { nice gzip -dc "$1"; }
 
@@ -49,14 +50,14 @@ s_unpack() {
     chmod "${11}" "new/${10}"
     chmod 0644 new/SHA256SUMS
   else
-    # As much at a time as a pipe holds: GNU tar copies 10 KiB unless it is told otherwise; others do not hear it.
+    # Read a full pipe buffer at a time instead of GNU tar's default of 10 KiB. Other tar implementations ignore TAR_OPTIONS.
     "s_$9" .archive | TAR_OPTIONS=-b128 nice tar -xf - -C new --no-same-owner
   fi
-  # Not after the rename: from then on it counts as delivered, and no later run may have anything to do here.
+  # Remove it before the rename: after that the archive counts as delivered, and a later run might never clean up here.
   rm .archive
   { echo digest "$8"; find new -type f ! -name .manifest -printf '%s %T@ %P\n'; } >new/.manifest
   chmod 0755 new
-  # Otherwise a loss of power leaves the name, and a part of the bytes.
+  # Flush before the rename, or a power loss could leave incomplete files under the final name.
   find new ! -type l -exec $s_sync {} +
   mkdir -p "$OPT/$4"
   [ ! -e "$s_place" ] || mv -T "$s_place" old

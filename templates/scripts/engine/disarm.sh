@@ -1,4 +1,4 @@
-# `s_disarm` cancels the rollback at the next boot. SCRIPT is what that would run, UNIT_FILE its unit, and UNIT_LINK enables the unit.
+# `s_disarm` cancels the rollback at the next boot. SCRIPT is the rollback script, UNIT_FILE its unit, and UNIT_LINK enables the unit.
 
 s_disarm() {
   [ -e "$SCRIPT" ] || [ -L "$UNIT_LINK" ] || return 0

@@ -1,5 +1,6 @@
-# Behind heartbeat.sh: gives archives over TLS while the operator is there, as nobody, to whoever asks: they are public. Prints `giving PORT`.
-# What it gives are the files in GIVING, below OPT, by their digests; CERTIFICATE and KEY are what it shows, and FROM whom a firewall is to let in meanwhile.
+# Follows heartbeat.sh. Serves archives over TLS, as the user nobody, while the operator is connected. Clients are not authenticated,
+# because the archives are public. Prints `giving PORT`. The files are in GIVING, below OPT, and are named by digest. CERTIFICATE and KEY
+# are the server's TLS identity, and FROM lists the sources to allow through the firewall temporarily.
 
 umask 022
 s_port='' s_pid='' s_rules=''
@@ -24,7 +25,7 @@ trap 'exit 143' HUP INT TERM PIPE
 mkdir -p "$GIVING/files" && cd "$GIVING/files" || exit 1
 (umask 077; printf '%s\n' "$CERTIFICATE" "$KEY" >../identity)
 chown 65534:65534 ../identity
-# Without --foreground, the timeout of uutils 0.2 passes no signal on.
+# Without --foreground, timeout from uutils 0.2 does not forward signals.
 setpriv --reuid=65534 --regid=65534 --clear-groups --no-new-privs timeout --foreground 14400 openssl s_server -accept 0 -WWW -cert ../identity -key ../identity >../log 2>&1 </dev/null &
 s_pid=$!
 s_i=0

@@ -1,6 +1,8 @@
-# For scripts that last as long as the operator is there: `s_next_word` prints his next line, and fails when input has ended, or no line has come for GIVE_UP seconds.
+# For scripts that run as long as the operator is connected. `s_next_word` prints the next input line, and fails at the end of input or
+# after GIVE_UP seconds without a line.
 #
-# On a slow link lines wait for minutes behind an archive that is being sent. While something was written to INCOMING within SILENT seconds, he is there.
+# On a slow link, lines can be queued for minutes behind an archive transfer. A write to INCOMING within the last SILENT seconds therefore
+# also counts as a heartbeat.
 
 s_next_word() {
   until timeout "$GIVE_UP" sh -c 'read -r word && echo "$word"'; do

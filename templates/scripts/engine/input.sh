@@ -1,7 +1,8 @@
-# Behind steps.sh: takes all of the input before the first step reads of it. A connection may break in the middle, and what comes then is an end of input
-# like any other. It waits in memory (RUN), without a name. BYTES is how much has to come.
+# Follows steps.sh. Buffers all of standard input before the first step reads it, because a broken connection looks like a normal end of
+# input. The buffer is an unlinked file in RUN, which is in memory. BYTES is the expected size.
 #
-# `s_write BYTES FILE` copies so many of it into a file, and flushes that; with one program where it can, since a control plane has a hundred files.
+# `s_write BYTES FILE` copies that many bytes of input to a file and flushes it. It uses a single process where possible, because a control
+# plane has about a hundred files.
 
 s_in=$RUN/input.$$
 (umask 077; head -c "$BYTES" >"$s_in")

@@ -1,12 +1,12 @@
-# Functions for what a change has kept of the files that it replaces. `s_duplicate FROM TO` is defined ahead of them.
+# Functions for the files that a change saved before replacing them. Requires `s_duplicate FROM TO`.
 #
-# `s_restore_kept` restores the files, and the record of what was done. KEPT is the directory of the change, and RECORD the host's list of completed steps.
+# `s_restore_kept` restores the files and their entries in RECORD, the host's list of completed steps. KEPT is the change's directory.
 
 s_restore_kept() {
   while IFS= read -r s_p; do
     if [ -e "$KEPT/files$s_p" ] || [ -L "$KEPT/files$s_p" ]; then
       s_new=${s_p%/*}/.${s_p##*/}.slipway-new
-      # A full disk may be why the change failed, and still accepts a second name for a file.
+      # The change may have failed because the disk is full. A hard link still works in that case.
       { s_duplicate "$KEPT/files$s_p" "$s_new" || ln -fP "$KEPT/files$s_p" "$s_new"; } && mv -fT "$s_new" "$s_p"
     elif [ ! -d "$s_p" ]; then rm -f "$s_p"; fi || echo "could not restore $s_p"
   done <"$KEPT/paths"

@@ -1,10 +1,11 @@
-# Behind heartbeat.sh: takes the host for one run, and keeps it while the operator is there. Prints `locked STAMP`, or `held` and who holds it. A holder that
-# was silent for SILENT seconds is probably gone, and waited for, GIVE_UP seconds at most. What a lost run may have left running is ended first; package
-# managers are waited for, ten minutes at most (then it prints `busy`): meanwhile it prints `silent` or `waiting` again and again, and goes on when that is
-# answered (else it prints `lapsed`). The line `stop` has the run's scripts begin no further step.
+# Follows heartbeat.sh. Locks the host for one run, for as long as the operator is connected. Prints `locked STAMP`, or `held` and the
+# holder. A holder that has been silent for SILENT seconds is probably gone, so the script waits up to GIVE_UP seconds for its lock.
+# Processes left by an interrupted run are killed first, except package managers, which get up to ten minutes before the script prints
+# `busy`. While waiting, it repeatedly prints `silent` or `waiting` and expects a reply; without one it prints `lapsed` and exits. The input
+# line `stop` prevents the run's scripts from starting further steps.
 #
-# `s_disarm` and `s_stamp`, which prints the stamp, are defined ahead of it. ID is the run, and HOLDER says whose it is, for people. RUN and VAR are our directories;
-# INCOMING and GIVING have the archives of one run, and are emptied of what a lost one has left.
+# Requires `s_disarm` and `s_stamp`, which prints the stamp. ID identifies the run, and HOLDER describes its owner for messages. RUN and VAR
+# are Slipway's directories. INCOMING and GIVING hold the archives of one run; leftovers of an interrupted run are removed.
 
 umask 077
 answered() { echo "$1"; s_next_word >/dev/null; }
@@ -22,19 +23,19 @@ take() {
   heard=$(stat -c %Y "$RUN/beat" 2>/dev/null || echo "$now")
   [ $((now - heard)) -ge "$SILENT" ] && outwait || { printf 'held %s\n' "$(cat "$RUN/holder")"; exit 0; }
 }
-# A holder that leaves nothing of ours on the host takes the file with him.
+# Retry if the lock file was deleted, which a holder does when it leaves nothing of Slipway on the host.
 while take; [ "$(stat -Lc %h /proc/self/fd/9)" = 0 ]; do :; done
 mkdir -p "$VAR/before" || exit 1
 : >"$RUN/beat"
 printf '%s\n' "$HOLDER" >"$RUN/holder"
 printf '%s\n' "$ID" >"$RUN/token"
-# A script that has only just begun may not have written its group yet; dash's kill takes no --.
+# A script that has just started may not have written its process group yet. The kill builtin of dash does not accept --.
 end_all() {
   for f in "$RUN"/running/*; do
     [ -e "$f" ] || continue
     read -r group what started <"$f"
     case $group in '' | *[!0-9]* | 0 | 1) continue ;; esac
-    # The number of a group that has ended may be somebody else's by now; while it has members it is not given away.
+    # The ID of a process group may be reused after the group has exited, but not while it has members.
     case $(cut -d ' ' -f 22 /proc/"$group"/stat 2>/dev/null) in '' | "$started") ;; *) continue ;; esac
     [ "$what" = wait ] || kill -"$1" -"$group" 2>/dev/null
   done
@@ -53,7 +54,7 @@ flock -w 5 8 || {
 }
 exec 8>&-
 rm -rf "$RUN"/running/* "$RUN"/input.* "$RUN/stop" "$INCOMING" "$GIVING"
-# The script of an earlier change may have been killed. What it kept is outdated as soon as this run changes the host.
+# The script of an earlier change may have been killed. Its saved files become outdated as soon as this run changes the host.
 s_disarm
 
 printf 'locked %s\n' "$(s_stamp)"
@@ -62,5 +63,5 @@ while word=$(s_next_word); do
   : >"$RUN/beat"
 done
 leave
-# Nothing of ours is on the host: it was reset, or never touched.
+# Clean up if nothing of Slipway is on the host, because it was reset or never changed.
 [ -e "$VAR/owned" ] || { rmdir "$VAR/before" "$VAR"; [ -e "$VAR/journal.ndjson" ] || rm -rf "$RUN"; } 2>/dev/null

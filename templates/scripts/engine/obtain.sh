@@ -1,8 +1,10 @@
-# Behind steps.sh, in the place of the two functions that take an archive from standard input: for hosts that give each other what one of them was sent.
+# Follows steps.sh, for hosts that share archives with each other. Replaces the two default functions, which read an archive from standard
+# input.
 #
-# `s_obtain INDEX DIGEST SIZE FILE` asks the operator, who sends the bytes or names a host that has them. What does not come from there, or is not what the lock
-# says, is asked for again; what is has its digest in `s_checked`. `s_share FILE DIGEST` keeps a verified archive for others, where the host gives (GIVING).
-# AUTHORITY vouches for those who give. One who takes more than STALLED seconds for 4 MiB is given up.
+# `s_obtain INDEX DIGEST SIZE FILE` requests an archive from the operator, who sends the bytes or names a peer that has them. If the
+# download from a peer fails or does not match the digest, the request is repeated; on success, `s_checked` holds the digest.
+# `s_share FILE DIGEST` offers a verified archive to other hosts, if this host serves archives (GIVING). AUTHORITY is the CA certificate
+# that verifies peers. A peer that takes more than STALLED seconds for 4 MiB is abandoned.
 
 s_obtain() {
   while s_report wants "$1"; do
@@ -15,14 +17,14 @@ s_obtain() {
   done
 }
 s_take() {
-  # He gives to one after the other: only whether he can be reached is known at once.
+  # The peer serves one client at a time, so only its reachability can be checked quickly.
   ! command -v bash >/dev/null || timeout 5 bash -c ': <>"/dev/tcp/$0/$1"' "$s_from" "$s_port" 2>/dev/null || return 1
   printf '%s\n' "$AUTHORITY" >"$2.authority"
   mkfifo "$2.stream" || return
   printf 'GET /%s HTTP/1.0\r\n\r\n' "$1" |
     timeout --foreground 500 openssl s_client -quiet -verify_return_error -verify_ip "$s_from" -CAfile "$2.authority" -connect "$s_from:$s_port" >"$2.stream" 2>/dev/null &
   s_client=$!
-  # However much he sends, no more is taken than the archive and the few lines ahead of it.
+  # Read no more than the archive and the HTTP header, however much the peer sends.
   s_while_it_flows "$(($3 + 1024))" <"$2.stream" | sed '1,/^\r$/d' >"$2"
   kill "$s_client" 2>/dev/null
   rm -f "$2.authority" "$2.stream"

@@ -1,7 +1,8 @@
-# Behind steps.sh, for steps that install packages: `s_install NAME...` runs `s_packages`, which is defined ahead of it, and shows what it said when it fails. A package
-# manager that may no longer write its output gives up in the middle: a lost connection must not take that from it.
+# Follows steps.sh, for steps that install packages. `s_install NAME...` runs `s_packages`, which the caller defines, and prints its output
+# on failure. The output goes to a file, because a package manager aborts halfway if a lost connection closes its output.
 #
-# dpkg's lock may be held for minutes: updates that a host makes by itself, right after its first boot. Who holds it is told behind WAITS. RUN is our directory.
+# Automatic updates can hold dpkg's lock for minutes after a host's first boot. The holder is reported on a line with the prefix WAITS. RUN
+# is Slipway's runtime directory.
 
 s_tell_holder() {
   s_lock=$(stat -c :%i /var/lib/dpkg/lock-frontend 2>/dev/null) &&

@@ -1,5 +1,6 @@
-# `s_print_probe NAME` runs the function `s_probe` in a subshell, and prints a section of its lines: none before all are there, no empty ones, and each behind a
-# blank, so that none is taken for one of ours. It starts no other process: a host has twenty probes, and most have nothing to say.
+# `s_print_probe NAME` runs the function `s_probe` in a subshell and prints its output as a section once it has finished. Empty lines are
+# dropped, and the others are indented by a space so that none is mistaken for a section marker. No other process is started, because a host
+# has about twenty probes and most print nothing.
 
 s_print_probe() {
   s_said=$(s_probe 2>/dev/null </dev/null)

@@ -1,11 +1,12 @@
-# Behind program.sh: prints what of a host a plan is compared with, as sections of lines. It does not exit, read standard input or change anything. Hashing
-# covers configuration only: binaries are recognised by the size and time recorded when they were verified, and by their modes.
+# Follows program.sh. Prints the host state that a plan is compared with, as sections of lines. It does not exit, read standard input or
+# change anything. Only configuration is hashed: binaries are recognized by their modes and by the size and time recorded when they were
+# verified.
 #
-# ROOTS are the directories and files whose contents we own; DIRECTORIES are looked at, but not into; UNITS and SYSCTLS (with slashes) are told of.
-# USERS are asked for by name, with their groups: a directory service lists none of its own, or thousands.
-# WANTS has the links of what starts at boot, OPT the deliveries; RECORD is the list of what was done.
+# ROOTS are the directories and files whose contents Slipway manages. DIRECTORIES are listed without their contents. UNITS and SYSCTLS
+# (written with slashes) are reported. USERS and their groups are looked up by name, because a directory service enumerates either no users
+# or thousands. WANTS holds the links of units enabled at boot, OPT holds the delivered files, and RECORD is the list of completed steps.
 #
-# For the probes that follow it, `s_units` has what systemd has said of UNITS.
+# `s_units` keeps systemd's output about UNITS for the probes that follow.
 
 echo '@list'
 find "$WANTS" -maxdepth 1 -type l -printf '%y %m %u:%g %p\t%l\n' 2>/dev/null
@@ -18,8 +19,8 @@ find -H "$OPT" -mindepth 3 -maxdepth 3 -type f ! -name .manifest -user root -per
   \( -perm -0111 -o -name '*.tar' -o -name SHA256SUMS \) -printf '%P %s %T@\n' 2>/dev/null
 echo '@manifest'
 awk '{ print FILENAME, $0 }' "$OPT"/*/*/.manifest 2>/dev/null
-# A unit's settings are read from its process. One that is not its program would seem to have other settings, and be restarted for nothing: then systemd is
-# asked again, for 2 s.
+# A unit's settings are read from its process. A process that is not running the unit's program would appear to have other settings and
+# cause a needless restart, so the query is retried for 2 s.
 s_programs_run() { for s_p in $s_pids; do s_runs_program "$s_p" || return 1; done; }
 s_read_units() {
   s_units=$(systemctl show -p Id,LoadState,ActiveState,Job,MainPID,NRestarts,NeedDaemonReload,FragmentPath $UNITS 2>/dev/null) s_pids='' s_digests=''

@@ -1,16 +1,18 @@
-# Begins every script that does steps on a host: the functions that they use, and the lock that a later run waits for. It refuses to start when another
-# run has taken the host over. What a step prints is passed on; what follows @TOKEN in a line reports.
+# The start of every script that runs steps on a host. Defines the shared functions and takes the lock that a later run waits for. It
+# refuses to start if another run has taken over the host. Step output is passed through; text after @TOKEN on a line is a status report.
 #
-#   own PATH          keeps what was there before we first wrote, but where all is ours: a delivery may have made the directory a moment ago
-#   claim PATH...     owns at once those of them that are not there, with one flush for all; where it fails, `own` will say why
-#   vacate PATH       makes room where an empty directory has taken the place of something of ours
-#   note LIST ENTRY   keeps a fact of before for reset
+#   own PATH          saves the original before the first write, except in OPT, where a delivery may have just created the directory
+#   claim PATH...     owns all of the paths that do not exist yet, with a single flush; if that fails, `own` reports why
+#   vacate PATH       removes an empty directory that has taken the place of a managed path
+#   note LIST ENTRY   records a fact about the host's original state, for reset
 #
-# What reset needs is on the disk before the change that it tells of is made: a kernel may write the two in any order, and half a minute apart. The list of what
-# was done is flushed once, at the end; on ext4 and XFS that takes along all names which were given before on the same file system.
+# What reset needs is flushed before the change that it describes, because the kernel may write the two in any order and 30 s apart. The
+# list of completed steps is flushed once, at the end. On ext4 and XFS, that also persists all earlier directory entries of the same file
+# system.
 #
-# ID is the run. WAIT is `wait` where a later run has to let this one finish, and `end` where it may end it. RUN, VAR and OPT are our directories, RECORD
-# is the list of what was done, and VERSION that of this Slipway, which the host keeps for older ones to see.
+# ID identifies the run. WAIT is `wait` if a later run must let this script finish, and `end` if it may kill it. RUN, VAR and OPT are
+# Slipway's directories, and RECORD is the list of completed steps. VERSION is Slipway's version, which is stored on the host so that older
+# versions can detect it.
 
 exec 2>&1
 umask 022
@@ -18,15 +20,16 @@ s_report() { printf '@%s %s %s\n' "$TOKEN" "$1" "$2"; }
 exec 8>>"$RUN/steps"
 flock -sn 8 && read -r s_x 2>/dev/null <"$RUN/token" && [ "$s_x" = "$ID" ] || { s_report displaced 0; exit 0; }
 read -r s_x s_x s_x s_x s_group s_x </proc/$$/stat
-# Its 22nd word is when the group's leader was started: proc_pid_stat(5).
+# Field 22 is the start time of the process group's leader: proc_pid_stat(5).
 s_announce() { printf '%s %s %s\n' "$s_group" "$WAIT" "${22-}" >"$RUN/running/$$"; }
 read -r s_stat </proc/"$s_group"/stat
 s_announce $s_stat
-# That of uutils flushes every file system, whatever file it is given (uutils/coreutils issue 14591); Ubuntu has GNU's beside it.
+# sync from uutils flushes every file system even when given a file (uutils/coreutils issue 14591). Ubuntu also ships GNU's as gnusync.
 s_sync=sync
 ! command -v gnusync >/dev/null || { s_sync=gnusync; sync() { gnusync "$@"; }; }
 trap 'sync "$RECORD" 2>/dev/null; rm -f "$RUN/running/$$"' EXIT
-# A disk that fills up may take a part of a line. Reset would remove what that names: /usr/local, of /usr/local/bin/kubectl.
+# Remove a partial line written to a full disk. Otherwise reset would delete the truncated path, such as /usr/local instead of
+# /usr/local/bin/kubectl.
 s_append() {
   if printf '%s\n' "$2" >>"$1"; then sync "$1"; return; fi
   [ -z "$(tail -c 1 "$1")" ] || truncate -s "-$(tail -n 1 "$1" | wc -c)" "$1"
@@ -38,7 +41,7 @@ own() {
   case "$s_owned" in *"|$1|"*) return 0 ;; esac
   case $1 in "$OPT"/*) s_append "$VAR/owned" "$1"; return 0 ;; esac
   if [ "$1" = "$OPT" ]; then
-    # What is ours there is known by its name. A delivery may just have made it: then there is nothing to put back.
+    # Slipway's entries in OPT are recognized by name. A delivery may have just created the directory, which leaves nothing to restore.
     s_b=$(stat -Lc '%a %u:%g' "$1" 2>/dev/null) || :
     case $s_b in '' | '755 0:0') ;; *) s_append "$VAR/before/directories" "$s_b $1" ;; esac
   elif [ -d "$1" ] && [ ! -L "$1" ]; then
@@ -66,7 +69,7 @@ s_is_noted() {
   [ ! -f "$1" ] || while IFS= read -r s_noted; do case $s_noted in "$2" | "$2"[=\ ]*) return 0 ;; esac; done <"$1"
   return 1
 }
-# Wherever systemd reads units of the system from, those that it generates too: systemd.unit(5), Unit File Load Path.
+# Searches all of systemd's system unit directories, including generated ones: systemd.unit(5), Unit File Load Path.
 s_has_unit_file() {
   for s_at in /etc/systemd/*/"$1" /run/systemd/*/"$1" /usr/local/lib/systemd/*/"$1" /usr/lib/systemd/*/"$1" /lib/systemd/*/"$1"; do
     [ ! -e "$s_at" ] && [ ! -L "$s_at" ] || return 0
@@ -78,7 +81,7 @@ note() {
   ! s_is_noted "$s_f" "${s_e%%=*}" || return 0
   if [ "$1" = units ] && s_has_unit_file "$2"; then
     s_was=$(systemctl is-enabled "$2" 2>/dev/null) || :
-    # What has no file cannot be started again.
+    # A unit without a file cannot be started again, so its state is not recorded.
     case $s_was in '' | not-found) ;; *) s_e="$s_e $s_was $(systemctl is-active "$2" 2>/dev/null)" || : ;; esac
   fi
   s_append "$s_f" "$s_e"

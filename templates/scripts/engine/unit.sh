@@ -1,18 +1,19 @@
-# Behind steps.sh, for steps that are about units of systemd.
+# Follows steps.sh, for steps that manage systemd units.
 #
-# `s_unit NAME FILE CLIENT...` has systemd read a unit and start it at boot. systemd reads a unit that it has not met yet by itself; a reload runs all its
-# generators and is spared where it is not needed: not where it has met a unit while its file was gone, which it holds to be broken from then on. It
-# forgets a unit that nothing needs, and would read it again for every question, so that one question asks for everything. It is enabled behind its back, by
-# a link in WANTS: told of it, systemd 254 and later calls every unit outdated until the next reload; and systemctl alone takes ten times as long as ln.
+# `s_unit NAME FILE CLIENT...` makes systemd load a unit and enables it at boot. systemd loads a new unit automatically, so daemon-reload,
+# which runs all generators, is skipped where possible. It is still needed if systemd saw the unit while its file was missing, because the
+# unit then stays broken. systemd unloads an unreferenced unit and would reread it for every query, so one query fetches all properties. The
+# unit is enabled by a link in WANTS: after `systemctl enable`, systemd 254 and later reports every unit as outdated until the next reload,
+# and systemctl takes ten times as long as ln.
 #
-# `s_restart NAME DIGEST CLIENT...`, behind it, has the unit run with the settings of that digest. It never waits: systemd absorbs the order, and readiness is
-# a wait of its own. What runs with the wanted settings already is left running, so that a repeated step disturbs nothing. Clients that run are
-# restarted with it: of jobs for several units, systemd takes the stops in reverse order, and each start after those of what it is ordered after.
-# In a change, what is restarted is listed for the way back (see change.sh).
+# `s_restart NAME DIGEST CLIENT...`, called after `s_unit`, makes the unit run with the settings that DIGEST identifies. It only queues the
+# job; waiting for readiness is a separate step. A unit that already runs with these settings is left alone, so repeating the step is
+# harmless. Running clients are restarted with it: systemd stops the units in reverse dependency order and starts them in dependency order.
+# During a change, restarted units are recorded for rollback (see change.sh).
 
 s_unit() {
   s_name=$1 s_file=$2; shift 2
-  # Where systemd looks before it reads ours. A link to nowhere is a mask, and what was masked before us is noted (see note).
+  # Unit files in these directories take precedence over Slipway's. A link to /dev/null is a mask, which `note` has recorded for reset.
   for s_f in "/etc/systemd/system/$s_name" "/run/systemd/system/$s_name"; do
     if [ "$s_f" = "$s_file" ]; then continue; fi
     if [ -L "$s_f" ] && [ "$(readlink "$s_f")" = /dev/null ]; then rm -f "$s_f"; elif [ -f "$s_f" ]; then own "$s_f"; rm -f "$s_f"; fi

@@ -1,5 +1,5 @@
-# Behind steps.sh: makes what is missing of a user of the system and its group, both called NAME. HOME_AT is its home, which is not made. For reset, `users` and
-# `groups` are those that we made; the group of such a user is ours too, unless it is in `their-groups`.
+# Follows steps.sh. Creates the system user and the group NAME, if missing. HOME_AT is the home directory, which is not created. For reset,
+# the lists `users` and `groups` record what Slipway created. A created user's group counts as created too, unless it is in `their-groups`.
 
 s_group=--user-group
 if getent group "$NAME" >/dev/null; then

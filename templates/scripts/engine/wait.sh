@@ -1,13 +1,13 @@
-# Behind steps.sh, for steps that wait: `s_wait SECONDS RESTARTS UNIT...` waits until `s_condition` holds, which is defined ahead of it. It waits on the
-# host, where a look costs no round trip. The last look's words are the explanation of a failure. It gives up after that many seconds, or when the units were
-# restarted so many times meanwhile, or at once when the condition exits with 99, and shows their last words.
+# Follows steps.sh, for steps that wait. `s_wait SECONDS RESTARTS UNIT...` polls `s_condition`, which the caller defines, until it succeeds.
+# Polling on the host avoids round trips. It fails after SECONDS, after the units have restarted RESTARTS times, or immediately if the
+# condition exits with 99. It then prints the condition's last output and the units' last log lines.
 #
-# `s_meanwhile UNIT...` is defined ahead of it too: it passes the time between two looks, or fails and leaves that to a pause.
+# The caller also defines `s_meanwhile UNIT...`, which waits between two polls. If it fails, `s_wait` sleeps instead.
 
 s_restarts() { systemctl show -p NRestarts "$@" | awk -F= '{ n += $2 } END { print n + 0 }'; }
-# Sets s_clock, in hundredths of a second. Looks are many, on hosts that have better to do: no program is started for what the shell knows.
+# Sets s_clock, in hundredths of a second. Uses only builtins, because polls are frequent and the host is busy.
 s_tick() { read -r s_up s_x </proc/uptime; s_clock=$(( ${s_up%.*} * 100 + 1${s_up#*.} )); }
-# Ends when those of them that systemd is starting have come up, or after four seconds. To order a start that is under way is to wait for it.
+# Waits up to four seconds for those of the units that systemd is starting. `systemctl start` blocks on a start that is in progress.
 s_follow_starts() {
   set -- $(systemctl list-jobs --no-legend --full "$@")
   s_starting=''
@@ -17,7 +17,8 @@ s_follow_starts() {
 s_wait() {
   s_seconds=$1 s_most=$2; shift 2
   s_often='the unit keeps crashing'
-  # A count is work for systemd, and most waits are over within two seconds: the first one comes then, unless a change may have to be put back.
+  # Counting restarts costs systemd time, and most waits end within two seconds. The first count is therefore delayed until then, unless a
+  # change may need to be rolled back.
   s_before=${s_change:+$(s_restarts "$@")}
   s_tick
   s_end=$((s_clock + s_seconds * 100)) s_counted=$s_clock
@@ -36,16 +37,16 @@ s_wait() {
       for s_unit in "$@"; do
         case $s_out in
           *"$s_unit"*) ;;
-          # One that ends again and again may run for this very moment.
+          # A unit in a crash loop may be active at this moment.
           *) ! systemctl is-active --quiet "$s_unit" || { [ "$s_why" = "$s_often" ] && [ "$(s_restarts "$s_unit")" != 0 ]; } || continue ;;
         esac
         echo "$s_unit is $(systemctl is-active "$s_unit"), restarted $(systemctl show -P NRestarts "$s_unit") times; its last log lines:"
-        # Enough for a stack trace and the next start, which come after the line that explains; of all together 400 lines are kept.
+        # Enough for the error and the stack trace and next start that follow it. Only 400 lines are kept in total.
         journalctl --no-pager -q -o short-iso -n "$(($# > 4 ? 40 : 80))" -u "$s_unit" || :
       done
       exit 1
     fi
-    # Twice as long as the look took, from a tenth of a second to a whole one: on a slow host, looks would take the processor from what they wait for.
+    # Pause twice as long as the poll took, between 0.1 and 1 s, so that polling does not starve the awaited process on a slow host.
     s_pause=$((2 * (s_clock - s_began)))
     s_meanwhile "$@" || sleep "0.$((s_pause < 10 ? 10 : s_pause > 99 ? 99 : s_pause))"
     s_tick

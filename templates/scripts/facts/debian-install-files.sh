@@ -1,5 +1,6 @@
-# Behind debian.sh and debian-quiet.sh: installs the packages that are its positional parameters from package files in DIRECTORY, one for each and for what it
-# needs: those that the host does not have yet. WANTED are all packages that are there for their own sake.
+# Follows debian.sh and debian-quiet.sh. Installs the packages given as arguments from DIRECTORY, which has a package file for each of them
+# and for each dependency. Only missing packages are installed. WANTED lists all packages that are explicitly required, as opposed to
+# dependencies.
 
 [ -n "$(f_missing "$@")" ] || exit 0
 cd "$DIRECTORY" || exit
@@ -19,13 +20,13 @@ f_install() {
   done
 }
 f_quiet $(f_services $WANTED)
-# What is older than what these packages were made with is brought up with them, but only when they will not do without.
+# Upgrade older installed dependencies only if the installation fails without them.
 f_install $f_debs || f_install $f_debs $f_newer || {
   printf '%s\n' "$f_said" >&2
   dpkg --purge --force-depends $f_new >/dev/null 2>&1
   exit 1
 }
-# What nobody asked for goes again with what needed it.
+# Mark dependencies as automatically installed, so that they are removed with the packages that need them.
 f_auto=$(for f_p in $f_new; do case " $WANTED " in *" $f_p "*) ;; *) echo "$f_p" ;; esac; done)
 [ -z "$f_auto" ] || apt-mark auto $f_auto >/dev/null
 f_off $(f_services $f_new)

@@ -1,13 +1,13 @@
-# Prints everything that is known of a host before anything is planned, as sections of raw lines up to `@facts end`: see factsScript. Tools may be
-# missing. It does not exit, read standard input or change the host, and no line of it waits for the network. It is run in a subshell of its own.
+# Prints the host facts that planning needs, as sections of raw lines up to `@facts end`: see factsScript. Any tool may be missing. The
+# script does not exit, read standard input, change the host or wait for the network. It runs in its own subshell.
 #
-# PEERS are the addresses of other hosts and of a Service, to learn the way to each. POD is one of the pod network, or empty.
+# PEERS are the addresses of other hosts and of a Service, whose routes are looked up. POD is an address in the pod network, or empty.
 
-# Directories whose file systems will hold what we install and what Kubernetes writes. They and some above decide by their mount points.
+# Directories whose file systems hold what Slipway installs and what Kubernetes writes. Mounts at these and at some parents are reported.
 f_directories='/ /opt /var/lib /var/lib/etcd /var/lib/containerd /var/lib/slipway-containerd /var/lib/kubelet /var/log'
-# What daemons keep under a fixed name, which has to be the real one: mounts of pods are found by it.
+# Directories that daemons use under a fixed name, which must be the real path because pod mounts are found by it.
 f_fixed='/opt/slipway /var/lib/slipway /var/lib/etcd /var/lib/kubelet /var/lib/containerd /var/lib/slipway-containerd'
-# One-line files that are facts themselves.
+# One-line files that are reported as they are.
 f_files='/proc/sys/kernel/hostname /proc/1/comm /proc/1/stat /proc/uptime /etc/machine-id /sys/class/dmi/id/product_uuid
 /proc/sys/kernel/random/boot_id /run/systemd/container /sys/fs/selinux/enforce /proc/sys/fs/inotify/max_user_instances
 /sys/fs/cgroup/cgroup.controllers /sys/module/zfs/version /var/lib/slipway/version'
@@ -16,10 +16,11 @@ f_commands='apt-get dnf yum zypper tar gzip zstd base64 sha256sum flock head fin
 modprobe sysctl systemctl journalctl useradd getent runuser setsid ip ss iptables ip6tables iptables-save
 iptables-restore ipset ipvsadm nft conntrack ethtool socat wg haproxy curl wget docker dockerd podman containerd
 kubelet kubeadm firewall-cmd ufw setenforce'
-# Names of our units; drop-ins for them count too, because they would change ours.
+# The names of Slipway's units. Drop-ins with these names are reported too, because they would modify those units.
 f_units='etcd kube-apiserver kube-controller-manager kube-scheduler containerd kubelet kube-proxy flanneld kube-router'
-# What an installation of each kind leaves behind, as paths that only it makes. Our own (slipway) tell a host of ours from one that is somebody else's;
-# those of kubernetes are ours too, once we have been there. Our two directories tell nothing by being there: they may be mount points.
+# For each installer, paths that only it creates. The `slipway` paths distinguish a managed host from one in another cluster; on a managed
+# host, the `kubernetes` paths are Slipway's too. The existence of Slipway's two directories proves nothing, because they may be mount
+# points.
 f_traces='slipway /var/lib/slipway/owned /opt/slipway/bin/kubelet /opt/slipway/bin/etcd
 kubeadm /etc/kubernetes/manifests/kube-apiserver.yaml /etc/kubernetes/manifests/etcd.yaml /var/lib/kubelet/kubeadm-flags.env
 kubernetes /etc/kubernetes/admin.conf /etc/kubernetes/kubelet.conf /etc/kubernetes/pki /var/lib/etcd/member /var/lib/kubelet/pki
@@ -41,11 +42,11 @@ PATH=$PATH:/usr/sbin:/usr/bin:/sbin:/bin
 export LC_ALL PATH
 f_section() { printf '\n@facts %s\n' "$1"; }
 f_say() { printf '%s %s\n' "$1" "$2"; }
-# For a few lines: a process takes ten times as long, and every run asks every host.
+# Replaces cat for short files: starting a process takes ten times as long, and every run queries every host.
 f_show() { while IFS= read -r f_l || [ -n "$f_l" ]; do printf '%s\n' "$f_l"; done <"$1"; }
 f_has() { command -v "$1" >/dev/null; }
 
-# read takes single bytes, and a number under /proc/sys gives only its first one that way: grep and cat take it whole.
+# read takes one byte at a time, which yields only the first digit of a number under /proc/sys. grep and cat read all of it.
 f_section values
 f_v=$(uname -rm)
 f_kernel=${f_v% *}
@@ -57,7 +58,8 @@ f_has systemctl && f_say systemd "$(systemctl --version)"
 f_iptables=
 f_has iptables && f_iptables=$(iptables -V) && f_say iptables "$f_iptables"
 [ -e /sys/fs/cgroup/cgroup.controllers ] && f_say cgroup 2
-# By the control groups of pods, which nobody edits; where there are none, or of both drivers, by the kubelet's file.
+# Detect the cgroup driver from the pods' cgroups, which are never edited by hand. If there are none, or some of each driver, use the
+# kubelet's configuration.
 if [ -e /var/lib/slipway/owned ]; then
   f_v=
   for f_p in /sys/fs/cgroup /sys/fs/cgroup/pids; do
@@ -67,7 +69,7 @@ if [ -e /var/lib/slipway/owned ]; then
   case $f_v in ' cgroupfs' | ' systemd') ;; *) f_v= ;; esac
   f_say driver "${f_v:-$(sed -n 's/^cgroupDriver: "\(.*\)"$/\1/p' /var/lib/kubelet/config.yaml)}"
 fi
-# A sudo that records what it is sent passes it on through a pipe of its own.
+# With input logging, sudo passes standard input through its own pipe.
 f_v=
 read -r f_v </proc/$PPID/comm
 [ "$f_v" = sudo ] && [ -e /proc/$PPID/fd/0 ] && [ ! /proc/$$/fd/0 -ef /proc/$PPID/fd/0 ] && f_say sudo records
@@ -81,7 +83,7 @@ head -n 5 /proc/meminfo || cat /proc/meminfo
 f_section swaps
 f_show /proc/swaps
 f_section boot
-# Ours is among them: who comes behind it is told by the reader.
+# Includes Slipway's own file. The parser determines which files override it.
 grep -sHnE '^[[:space:]]*-?[a-z]+[./]' /etc/sysctl.d/zz*.conf /run/sysctl.d/zz*.conf /usr/local/lib/sysctl.d/zz*.conf /usr/lib/sysctl.d/zz*.conf /etc/sysctl.conf
 # These call swapon themselves.
 for f_u in zramswap zram-config armbian-zram-config dphys-swapfile; do
@@ -93,7 +95,7 @@ f_section cgroups
 [ -e /sys/fs/cgroup/cgroup.controllers ] || f_show /proc/cgroups
 
 f_section disks
-# A node has hundreds of mounts, and read takes single bytes: it gets only those that matter.
+# A node has hundreds of mounts and read takes one byte at a time, so filter them first.
 set --
 for f_p in $f_directories /usr /var $f_fixed; do set -- "$@" -e "^[^ ]* $f_p "; done
 f_mounts=$(grep -a "$@" /proc/self/mounts)
@@ -124,7 +126,7 @@ for f_p in $f_fixed; do
   while [ -n "$f_e" ] && [ ! -L "$f_e" ]; do f_e=${f_e%/*}; done
   [ -z "$f_e" ] || f_say "moved $f_p $f_e" "$(readlink -f "$f_e")"
 done
-# What is to be mounted at one of them or above, by fstab or by a unit of its own, and is not.
+# Reports a mount point at or above one of these directories that is configured in fstab or a mount unit, but is not mounted.
 f_due() {
   case " $f_fixed " in *" $1 "* | *" $1/"*) ;; *) return ;; esac
   case $f_mounted in *" $1 "*) ;; *) [ -z "$1" ] || f_say unmounted "$1" ;; esac
@@ -143,7 +145,8 @@ ip -4 route show
 f_way() { printf 'to %s ' "$1"; ip route get "$1" || echo; }
 f_section ways
 for f_p in $PEERS; do f_way "$f_p"; done
-# The ways to a pod from each of its addresses, where it has rules beside the kernel's three. One like wg-quick's lets the routes of the main table go first.
+# If the host has routing rules beyond the kernel's three defaults, print the route to a pod from each of its addresses. Skipped if a rule
+# like wg-quick's gives the main table's routes precedence.
 f_section detours
 f_v=$(ip -4 rule show)
 case $f_v in
@@ -159,21 +162,21 @@ f_later=
 f_v=
 read -r f_v </proc/sys/kernel/modules_disabled
 [ "$f_v" = 1 ] || f_later=$(grep -oE "^[^:]*/($f_any)[.]ko" "$f_d/modules.dep")
-# Usable without loading a module (0), by loading one (1), or nothing is known (2).
+# Returns 0 if the feature is usable without loading a module, 1 if a module must be loaded, and 2 if unknown.
 f_module() {
   case $f_now in "$1 "*|*"
 $1 "*|*"/$1.ko"*) return 0 ;; esac
   case $f_later in *"/$1.ko"*) return 1 ;; esac
   return 2
 }
-# What a module would have to be loaded for is not tried but believed; the rest is tried at once in one network namespace.
+# Features that need a module to be loaded are assumed to work. The others are tested together in one network namespace.
 f_believe() { f_module "$1"; [ $? = 1 ]; }
 f_try='echo tried;'
 f_link() { if f_believe "$1"; then f_say "$1" yes; else f_try="$f_try ip link add name sw$$ $2 && ip link del name sw$$ && echo $1 yes;"; fi; }
 IFS='|'
 for f_v in $f_any; do f_believe "$f_v" && f_say unloaded "$f_v"; done
 unset IFS
-# As hardening guides have it done. What is on the blacklist is loaded by its name, and at no boot.
+# Finds modules that are disabled as hardening guides recommend. A blacklisted module can be loaded by name, but is not loaded at boot.
 [ -z "$f_later" ] || grep -HE "^(blacklist +($f_any) *\$|install +($f_any) +[/a-z]*/(true|false))" /etc/modprobe.d/*.conf | while IFS=': ' read -r f_p f_v f_l f_rest; do
   case $f_later in *"/$f_l.ko"*) f_say "barred $f_l" "$f_p" ;; esac
 done
@@ -190,7 +193,8 @@ if f_believe overlay || grep -qw overlay /proc/filesystems; then f_say overlay y
 elif unshare -m sh -c 'mount -t tmpfs t /mnt && cd /mnt && mkdir l u w m && mount -t overlay o -o lowerdir=l,upperdir=u,workdir=w m'; then f_say overlay yes
 fi
 if [ -e /proc/sys/net/bridge/bridge-nf-call-iptables ] || f_believe br_netfilter; then f_say bridge yes; fi
-# Bridges that put guests on a network of the host's, by a card or what is made of cards, and whose packets no rule sees so far.
+# Finds bridges that connect guests to a host network, through a NIC or a device stacked on NICs, and whose traffic bypasses iptables so
+# far.
 f_v=
 read -r f_v </proc/sys/net/bridge/bridge-nf-call-iptables
 [ "$f_v" = 1 ] || for f_p in /sys/class/net/*/brif; do
@@ -251,10 +255,11 @@ for f_u in firewalld ufw docker nftables fapolicyd; do
   for f_p in /etc/systemd/system/*.target.wants/$f_u.service; do [ -e "$f_p" ] && f_say "$f_u" enabled; done
 done
 [ -d /etc/fapolicyd ] && grep -rqsF /opt/slipway/ /etc/fapolicyd && f_say fapolicyd-rules enabled
-# One that we have told is there, also while it is stopped: or flanneld would be restarted whenever it comes or goes.
+# A network manager that Slipway has configured counts as enabled even while stopped. Otherwise flanneld would be restarted whenever it
+# starts or stops.
 [ -e /etc/NetworkManager/conf.d/slipway.conf ] && f_say NetworkManager enabled
 [ -e /etc/systemd/network/00-slipway.network ] && f_say systemd-networkd enabled
-# `systemctl show` has systemd tell all that it knows of each, which takes three times as long.
+# `systemctl show` would fetch every property of each unit, which takes three times as long.
 set -- firewalld ufw docker nftables fapolicyd NetworkManager systemd-networkd
 [ -d /run/systemd/system ] && for f_v in $(systemctl is-active "$@"); do f_say "$1" "$f_v"; shift; done
 [ -e /etc/ufw/ufw.conf ] && grep '^ENABLED=' /etc/ufw/ufw.conf
@@ -274,7 +279,7 @@ grep -hoE '"(cluster|host)" *: *"[^"]*"|"version" *: *[0-9]+|"(slipway-)?contain
 f_v=
 read -r f_v </var/lib/slipway/cluster-id
 [ -z "$f_v" ] || f_say id "$f_v"
-# Others have one at the same place.
+# Only on managed hosts: other installers keep their CA certificate at the same path.
 [ -d /var/lib/slipway ] && f_v=$(sha256sum /etc/kubernetes/pki/ca.crt) && f_say authority "$f_v"
 f_section leftovers
 printf '%s\n' "$f_traces" | while read -r f_of f_paths; do
@@ -290,7 +295,7 @@ for f_d in $f_dirs; do
 done
 [ $# = 0 ] || grep -Li slipway "$@" | while read -r f_p; do
   case $f_p in
-    # A proxy or a limit is meant for whichever containerd there is.
+    # A drop-in that only sets a proxy or a limit is valid for any containerd.
     */containerd.service.d/*) ! grep -q '^[[:space:]]*ExecStart=' "$f_p" || f_say containerd "$f_p" ;;
     */containerd.service) f_say containerd "$f_p" ;;
     *) f_say unit "$f_p" ;;
@@ -298,7 +303,7 @@ done
 done
 for f_p in /etc/cni/net.d/*.conf /etc/cni/net.d/*.conflist /etc/cni/net.d/*.json; do
   [ -f "$f_p" ] || continue
-  # Multus is meant to come first: it hands each pod on to the next configuration.
+  # Multus is meant to come first: it delegates each pod to the next configuration.
   case $f_p in *multus*) [ ! -e /var/lib/slipway/owned ] || continue ;; esac
   f_say cni "$f_p"
 done

@@ -1,8 +1,9 @@
-# Control groups of one host: GROUP below each of HIERARCHIES (their mount points), in VERSION 1 or 2. `enter NAME` puts this process into one of its groups,
-# `clear_groups` removes those that its machine has left. In the end all are gone; also when it fails half-way: nobody else would look for groups that are made
-# after the lab is gone. WEIGHT is its share of the processors, as a multiple of the kernel's default.
+# Manages the cgroups of one lab host: GROUP below each mount point in HIERARCHIES, with cgroup VERSION 1 or 2. `enter NAME` moves this
+# process into one of the host's cgroups, and `clear_groups` removes those that its machine left behind. All are removed on exit, even after
+# a failure, because nothing else would clean up cgroups created after the lab is deleted. WEIGHT is the host's CPU share, as a multiple of
+# the kernel's default.
 
-# v1 wants processors and memory nodes named in every new cpuset; v2 hands controllers down one level at a time.
+# cgroup v1 needs CPUs and memory nodes set in every new cpuset. v2 delegates controllers one level at a time.
 pass_on() {
   if [ "$VERSION" = 1 ]; then
     for file in cpuset.cpus cpuset.mems; do [ ! -e "$1/$file" ] || cat "$1/$file" >"$2/$file"; done
@@ -31,7 +32,7 @@ leave() {
   done
 }
 
-# Whoever starts this gives its process: if that was killed meanwhile, the host is not wanted any more.
+# $1 is the PID of the process that started this script. If it has been killed since, the host is no longer needed.
 [ "$PPID" = "$1" ] || exit 0
 trap leave EXIT
 enter supervisor

@@ -1,5 +1,5 @@
-# Makes a user who may log in with the lab's key and use sudo, as on a rented server, by the host's own tools. $1 is the host's directory, $3 the user; $4 is
-# `password` where the user's name and password come on standard input, for sudo.
+# Uses the host's own tools to create a user who can log in with the lab's key and use sudo, as on a rented server. $1 is the host's
+# directory and $3 is the user. $4 is `password` if sudo should require one; the user name and password are then read from standard input.
 
 chroot "$1/root" useradd --create-home --shell /bin/bash --groups sudo "$3"
 chroot "$1/root" install -d -m 0700 -o "$3" -g "$3" "/home/$3/.ssh"

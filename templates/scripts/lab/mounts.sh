@@ -1,6 +1,7 @@
 #!/bin/sh
-# Repairs what a container takes from a host: cgroup v1 controllers are mounted read-only by nspawn, and kernel settings outside of net belong to the machine. The
-# kubelet and an administrator's sysctl write a few of those; each host gets its own copy of them, so that no host changes the machine or another host.
+# Works around two limits of containers: nspawn mounts cgroup v1 controllers read-only, and sysctls outside net.* are shared with the
+# machine. The kubelet and administrators write some of those sysctls, so each host gets private copies and cannot affect the machine or
+# another host.
 
 set -eu
 awk '$3 == "cgroup" { print $2 }' /proc/self/mounts | while read -r directory; do
@@ -21,5 +22,6 @@ do
   cat "/proc/sys/$key" > "$copy"
   mount --bind "$copy" "/proc/sys/$key"
 done
-# What the lab raised it to on the machine is what counts. Hosts see enough for a container, and less than an installation sets: a reset has to put it back.
+# The effective limit is the one that the lab raised on the machine. Hosts see a value that is enough for a container but lower than an
+# installation sets, so that reset has to restore it.
 echo 1024 > /run/slipway-lab/sysctl/fs.inotify.max_user_instances

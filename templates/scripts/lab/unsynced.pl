@@ -1,5 +1,6 @@
-# Runs a program under a seccomp filter (seccomp(2)) under which fsync, fdatasync, sync, syncfs, msync and sync_file_range succeed at once: perl -e PROGRAM --
-# COMMAND... In Perl because every Debian has it. nspawn's --suppress-sync refuses O_SYNC as well, without which containerd cannot work.
+# Runs a program under a seccomp(2) filter that makes fsync, fdatasync, sync, syncfs, msync and sync_file_range succeed immediately: perl -e
+# PROGRAM -- COMMAND... It is written in Perl because every Debian system has it. nspawn's --suppress-sync also rejects O_SYNC, which
+# containerd needs.
 
 chomp(my $machine = qx(uname -m));
 my ($arch, $prctl, @calls) = @{{

@@ -1,8 +1,8 @@
-# A function `s_controllers_work SECONDS`: succeeds when some controller manager takes note of a new object, a ReplicaSet without pods. A process that answers says nothing
-# of that: it makes its controllers, and reads their files and flags, only once it leads; and none of them sees an object before all are made
-# (kubernetes, Run in cmd/kube-controller-manager/app/controllermanager.go).
+# `s_controllers_work SECONDS` succeeds when a controller manager observes a new ReplicaSet with no pods. A responding process does not
+# prove this: it creates its controllers, and reads their files and flags, only after it becomes leader, and no controller sees an object
+# until all are created (kubernetes, Run in cmd/kube-controller-manager/app/controllermanager.go).
 #
-# KUBECTL is the command; WORKED is a file that says that they did so before a change.
+# KUBECTL is the kubectl command. WORKED is a marker file that records that the controllers worked before a change.
 
 s_api() { $KUBECTL --namespace=kube-system "$@"; }
 s_controllers_work() {
@@ -16,8 +16,8 @@ END
   [ $s_seen = yes ]
 }
 
-# Before a change, and after it: what did not work before is not asked for. After restarts of its API server, a leader may watch nothing for up to a minute
-# (client-go, the backoff of tools/cache/reflector.go).
+# Run before and after a change: the controllers must work afterwards only if they did before. After its API server restarts, a leader may
+# not watch anything for up to a minute (client-go, the backoff in tools/cache/reflector.go).
 s_note_controllers() { ! s_controllers_work 70 || : >"$WORKED"; }
 s_controllers_as_before() {
   [ ! -e "$WORKED" ] || s_controllers_work 5 || { echo 'kube-controller-manager.service is running, but the controllers have stopped working'; exit 1; }

@@ -1,16 +1,17 @@
-# After a reload of UNIT, the former worker of HAProxy keeps its connections for LINGERS seconds, and checks no server any more. An API server that loses its
-# etcd meanwhile holds on to them, and the kubelet behind one turns NotReady. So this ends a worker that stays with a server that the new one finds down.
+# After UNIT is reloaded, the old HAProxy worker keeps its connections for LINGERS seconds but no longer runs health checks. If an API
+# server loses its etcd in that time, the connections stay open and the kubelets that use them become NotReady. This script kills an old
+# worker that stays connected to a server that the new worker reports as down.
 #
-# Stands behind `s_server_states`. PORT is that of API servers.
+# Requires `s_server_states`. PORT is the API server port.
 
-# A line for each connection to a server that is down: its process, and its own end.
+# Prints the PID and local address of each connection to a server that is down.
 s_stuck() {
   s_server_states | while read -r s_name s_state s_address; do
     [ "$s_state" != down ] || ss -Htnp state established dst "$s_address:$PORT"
   done | sed -nE 's/^[0-9]+ +[0-9]+ +([^ ]+) .*"haproxy",pid=([0-9]+),.*/\2 \1/p'
 }
 s_master=$(systemctl show --property=MainPID --value "$UNIT")
-# Twice what a health check lasts at most; two of them pass before a node is missed.
+# Twice the maximum duration of a health check. Two pauses still pass before a node is marked NotReady.
 s_pause=8
 s_before=
 for s_look in $(seq $(($LINGERS / s_pause))); do

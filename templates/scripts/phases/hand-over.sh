@@ -1,5 +1,5 @@
-# Hands the leadership of etcd to another member, should it be here. The positional parameters are whom to ask, in this order; one that does not take it is
-# no reason to stop: then there is an election. ETCDCTL talks to the member of this host.
+# Transfers etcd leadership to another member if this host is the leader. The arguments are the candidates, in order of preference. A failed
+# transfer is not an error, because an election follows. ETCDCTL connects to this host's member.
 
 s_etcd() { $ETCDCTL --dial-timeout=2s --command-timeout=5s "$@"; }
 s_status=$(s_etcd endpoint status -w fields) || exit 0

@@ -1,5 +1,5 @@
-# Succeeds as soon as the object NAME is among OBJECTS, a path of the API; fails after ten seconds without it. `kubectl wait --for=create` would only look twice
-# a second. KUBECTL is kubectl with its flags.
+# Succeeds as soon as the object NAME exists in OBJECTS, an API path, and fails after ten seconds. It uses a watch because
+# `kubectl wait --for=create` polls only twice a second. KUBECTL is kubectl with its flags.
 
 sh -c 'echo $$; exec "$@" 2>&1' sh $KUBECTL get --raw "$OBJECTS?watch=1&fieldSelector=metadata.name=$NAME&timeoutSeconds=10" | {
   read -r s_watch

@@ -1,7 +1,7 @@
-# Stands behind etcd/snapshot.sh.hbs, and keeps the snapshot that was proven there as FILE in DIRECTORY. Then those that are OUTDATED go.
+# Follows etcd/snapshot.sh.hbs. Stores the snapshot verified there as FILE in DIRECTORY, then deletes the OUTDATED snapshots.
 
 mkdir -p "$DIRECTORY"
-# Where etcd has a disk of its own, this is a copy.
+# If etcd has its own disk, the move is a copy and needs free space.
 if [ "$(stat -c %d "$DIRECTORY")" != "$(stat -c %d "${s_dir:?}")" ]; then
   s_room "$DIRECTORY" "$(stat -c %s "$s_dir/db")" 'the snapshot needs'
 fi

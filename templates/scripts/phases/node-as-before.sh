@@ -1,11 +1,13 @@
-# Succeeds when the API finds a node and its pods as ready as they were: BEFORE has what was ready, as lines of `s_seen`, which is defined ahead of it, as `s_started` is. Until a
-# kubelet that was restarted has told of its node, the API repeats what the one before had told. Asking costs more than looking at units.
+# Succeeds when the API reports a node and its pods as ready as they were before. BEFORE lists what was ready, in the output format of
+# `s_seen`. Requires `s_seen` and `s_started`. Until a restarted kubelet posts its node status, the API still shows the old status. API
+# queries cost more than checking units.
 
 [ -s "$BEFORE" ] || exit 0
 s_not_yet() { printf '%s\n' "$1"; sleep 0.5; exit 1; }
 s_since=$(s_started kubelet.service)
-# A kubelet looks at its pods a second after it has told of its node, and ends for good those that it would not take now. The API hears of that when they have
-# ended, its log at once (kubernetes, pkg/kubelet: AddPod, and desiredStateOfWorldPopulator.Run). Before 1.36 it says the same of a pod that cannot grow.
+# A kubelet admits its pods a second after it posts the node status, and permanently terminates those that it would now reject. Its log
+# shows this immediately, but the API only once they have stopped (kubernetes, pkg/kubelet: AddPod, and desiredStateOfWorldPopulator.Run).
+# Before 1.36, it logs the same message for a pod that cannot be resized.
 s_log=
 if grep -q '^well pod ' "$BEFORE"; then
   s_log=$(journalctl -q --since "@$(stat -c %Y "$BEFORE")" "_SYSTEMD_INVOCATION_ID=$(systemctl show -P InvocationID kubelet.service)" -o cat |
@@ -19,10 +21,10 @@ if grep -qx 'well node' "$BEFORE"; then
   s_told=$(date -d "$(s_of told)" +%s)
   [ "$s_told" -ge "$s_since" ] || s_not_yet 'kubelet.service is running, but has not reported the node status since it started'
   [ -z "$(s_of ill | grep -x node)" ] || s_not_yet "the node is no longer ready: kubelet.service reports $(s_of said)"
-  # It may tell every few seconds.
+  # The kubelet may post its status every few seconds.
   [ $((s_told - s_since)) -gt 60 ] || s_since=$s_told
 fi
-# Where the log does not say that it has looked, a quarter of a minute does.
+# If the log does not show that pod admission has finished, assume so after 15 s.
 case $s_log in
   *'Finished populating'*) ;;
   *) ! grep -q '^well pod ' "$BEFORE" || [ $(($(date +%s) - s_since)) -ge 15 ] || s_not_yet 'kubelet.service is running, but has not admitted its pods yet' ;;

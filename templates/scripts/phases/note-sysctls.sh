@@ -1,4 +1,4 @@
-# Behind steps.sh: notes the values of kernel parameters for reset, as far as the host has them and may write them. Each of KEYS is a name and its file, with = between.
+# Follows steps.sh. Records the current values of sysctls for reset, if they exist and are writable. Each of KEYS has the form NAME=FILE.
 
 for s_key in $KEYS; do
   s_file=${s_key#*=}

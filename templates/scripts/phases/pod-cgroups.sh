@@ -1,5 +1,5 @@
-# `s_pod_cgroups EXPRESSION...` is find(1) in the cgroups of this host's pods, in both versions and with both drivers; `s_in_pods` prints their processes. Those of
-# a cluster in a container (kind, k3d) have the same names, further down.
+# `s_pod_cgroups EXPRESSION...` runs find(1) in the cgroups of this host's pods, for both cgroup versions and both drivers. `s_in_pods`
+# prints their PIDs. A cluster inside a container (kind, k3d) uses the same names deeper in the tree, and is not matched.
 
 s_pod_cgroups() {
   s_hierarchies='/sys/fs/cgroup/*'

@@ -1,8 +1,8 @@
-# Starts a node's kubelet, flanneld and kube-proxy anew, by which it registers. The node may get another pod network than it had; pods and the bridge are still in the old
-# one then, also when they have started since, at a boot for instance. Pods of a node that was deleted are deleted with it, so that nothing is ended here which
-# would have stayed. Stands behind pod-cgroups.sh.
+# Restarts a node's kubelet, flanneld and kube-proxy so that the node registers again. It may get a different pod subnet, while the bridge
+# and the pods, including any started since (at boot, for example), are still in the old one. Killing those pods is safe, because the pods
+# of a deleted node are deleted with it. Follows pod-cgroups.sh.
 
-# Stopped first: what is only about to be restarted counts as active still.
+# Stop it first: a unit whose restart is only queued still counts as active.
 systemctl stop flanneld.service
 systemctl restart --no-block kubelet.service
 systemctl start --no-block flanneld.service
@@ -11,7 +11,7 @@ until systemctl is-active --quiet flanneld.service; do
   s_n=$((s_n + 1)); [ $s_n -lt 1200 ] || { journalctl -n 20 --no-pager -u flanneld -u kubelet; exit 1; }
   sleep 0.1
 done
-# While the API was away it has waited longer each time before it asked again, and would know no new Service for minutes. Its rules stay meanwhile.
+# kube-proxy backed off while the API was unavailable, and would miss new Services for minutes. Its rules stay during the restart.
 systemctl try-restart kube-proxy.service
 systemctl try-restart kube-router.service 2>/dev/null || :
 s_bridge=$(ip -4 -o address show dev cni0 2>/dev/null | awk '{ print $4 }')

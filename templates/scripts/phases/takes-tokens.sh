@@ -1,7 +1,8 @@
-# A function `s_tokens_as_before`: fails where the API server of this host does not take a token that it has just signed, or one of before a change for its audiences.
-# Pods and controllers log in with such tokens, and /readyz knows nothing of them. They are of a ServiceAccount without rights, and stand on no command line.
+# `s_tokens_as_before` fails if this host's API server rejects a token that it has just signed, or rejects a token from before the change
+# because of its audiences. Pods and controllers authenticate with such tokens, and /readyz does not cover them. The test tokens belong to a
+# ServiceAccount without permissions, and never appear on a command line.
 #
-# KUBECTL is the command; EARLIER is a file that has a token which was taken before the change.
+# KUBECTL is the kubectl command. EARLIER is a file with a token issued before the change.
 
 s_token() { $KUBECTL create token default --namespace=kube-node-lease --request-timeout=5s; }
 s_review() {
@@ -14,7 +15,7 @@ s_tokens_as_before() {
   [ -s "$EARLIER" ] || return 0
   s_said=$(s_review "$(s_token)") || :
   [ "$s_said" = true ] || { echo "kube-apiserver.service is ready, but rejects the tokens that it signs: $s_said"; exit 1; }
-  # Whoever replaces the key means its tokens to end.
+  # Only an audience error counts: replacing the signing key is meant to invalidate old tokens.
   s_said=$(s_review "$(cat "$EARLIER")") || :
   case $s_said in *'token audiences'*) echo "kube-apiserver.service is ready, but rejects the tokens of existing pods: $s_said"; exit 1 ;; esac
 }

@@ -1,5 +1,6 @@
-# A function `s_writes_rules`, behind http-get.sh: fails while kube-proxy tells at PORT that it has not written its rules since it was started. Its /healthz says nothing
-# of that for a minute (kubernetes, pkg/proxy/healthcheck/proxy_health.go). One that has its metrics elsewhere is taken at that word.
+# Follows http-get.sh. `s_writes_rules` fails while kube-proxy's metrics at PORT show that it has not synced its rules since it started. Its
+# /healthz does not reveal this for a minute (kubernetes, pkg/proxy/healthcheck/proxy_health.go). If the metrics are served elsewhere,
+# /healthz is trusted.
 
 s_writes_rules() {
   s_metrics=$(s_get 127.0.0.1 "$PORT" /metrics) || return 0
@@ -9,7 +10,7 @@ s_writes_rules() {
   esac
 }
 
-# Before a change, and after it, behind node-as-before.sh: what did not work before, by the file BEFORE, is not asked for.
+# Run before a change, and after it following node-as-before.sh. The test must pass only if it did before, as recorded in the file BEFORE.
 s_note_rules() { ! s_writes_rules || echo 'well rules' >>"$BEFORE"; }
 s_rules_as_before() {
   ! grep -qx 'well rules' "$BEFORE" || s_writes_rules || s_not_yet 'kube-proxy.service is running, but has not synced the Service rules since it started'

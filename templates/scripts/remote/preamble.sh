@@ -1,9 +1,10 @@
-# What every script on a host is read by: a word of the command line, in single quotes. Its lines become one, without single quotes, backslashes or exclamation
-# marks: then the word means the same to sh, bash, zsh, fish and csh, whichever the login shell is.
+# The loader for every script that runs on a host. It is passed as one single-quoted word on the command line. Its lines are joined into
+# one, and must contain no single quotes, backslashes or exclamation marks, so that sh, bash, zsh, fish and csh all parse it the same way as
+# login shells.
 #
-# It reads lines until the marker, $1 (so a password that sudo did not ask for is thrown away instead of being run), then a byte count, then that many bytes, and
-# evaluates them with the rest of the stream as standard input. It prints the marker with its process and group before, and after it with the end. NOT_RUN is its
-# exit code when the script did not arrive whole.
+# It discards lines up to the marker, $1, so a password that sudo did not ask for is never executed. It then reads a byte count and that
+# many bytes, and evaluates them with the rest of the stream as standard input. It prints the marker with its PID and process group at the
+# start, and with its PID at the end. NOT_RUN is the exit code if the script arrived incomplete.
 
 cd /
 umask 022

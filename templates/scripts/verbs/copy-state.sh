@@ -1,6 +1,6 @@
-# Keeps on a host the copy of the state directory that comes on standard input, and no other. Where one is there that is not among KNOWN, somebody else has been here:
-# then it prints since when, and ends with 65. PLACE is where copies are, NAME is that of this one, and SHA its digest.
-# RECIPIENTS has a line for each key that opens it, and is kept beside it.
+# Stores the copy of the state directory from standard input on a host, and deletes older copies. An existing copy that is not in KNOWN was
+# written by another operator: the script then prints its modification time and exits with 65. PLACE is the directory for copies, NAME is
+# this copy's name, and SHA is its digest. RECIPIENTS has one line for each key that can decrypt it, and is stored next to it.
 
 [ -d /var/lib/slipway ] || exit 0
 umask 077
@@ -13,6 +13,6 @@ for s_f in *.age; do
 done
 cat >new
 [ "$(sha256sum <new)" = "$SHA  -" ] || exit 1
-# Without -d, that of uutils flushes every file system.
+# Without -d, sync from uutils flushes every file system.
 sync -d new && mv new "$NAME.age" && find . -name '*.age' ! -name "$NAME.age" -delete && sync -d . &&
   printf '%s\n' "$RECIPIENTS" >recipients

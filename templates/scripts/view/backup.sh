@@ -1,6 +1,7 @@
-# Prints how the scheduled backups of a host go: see BACKUP_PROBE.
+# Prints the status of a host's scheduled backups: see BACKUP_PROBE.
 #
-# TIMER, whose file is TIMER_FILE, starts SERVICE, which notes in RESULTS what came of it. RECIPIENTS has the keys that backups are for; COPIES has the state directory.
+# TIMER, whose unit file is TIMER_FILE, starts SERVICE, which records its outcome in RESULTS. RECIPIENTS lists the keys that backups are
+# encrypted to. COPIES holds the copy of the state directory.
 
 [ -e "$TIMER_FILE" ] || exit
 echo "timer $(systemctl is-active "$TIMER")"

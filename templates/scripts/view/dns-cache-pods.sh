@@ -1,14 +1,15 @@
-# Prints NAMESPACE/NAME of each pod that runs here and has ADDRESS among its name servers; nothing on a host without FILE, the DNS cache's.
+# Prints NAMESPACE/NAME for each running pod on this host that uses ADDRESS as a name server. Prints nothing if FILE, a file of the DNS
+# cache, does not exist.
 #
-# TASKS are the directories in which containerd may keep a bundle for each container that it runs. Of a pod its sandbox is read: nobody but containerd
-# writes its resolv.conf, and one that was stopped has no process.
+# TASKS are the directories in which containerd may keep the bundles of running containers. Only a pod's sandbox is read, because only
+# containerd writes its resolv.conf. A stopped sandbox has no process.
 
 [ -e "$FILE" ] || exit 0
 for s_tasks in $TASKS; do
   grep -soH '"io.kubernetes.cri.container-type":"sandbox".*"io.kubernetes.cri.sandbox-namespace":"[^"]*' "$s_tasks"/*/config.json
 done | while IFS= read -r s_found; do
   s_pid=
-  # The number has no end of line.
+  # The PID file has no trailing newline.
   read -r s_pid <"${s_found%%/config.json:*}/init.pid" || [ -n "$s_pid" ] || continue
   s_name=${s_found##*'sandbox-name":"'}
   while read -r s_line; do

@@ -1,6 +1,6 @@
-# Prints `deleted database` and `deleted log` for what a member that has served (MARKER) has lost of its DATA.
+# Prints `deleted database` or `deleted log` if an etcd member that has run before (MARKER exists) has lost those files from DATA.
 
-# Of its log it keeps those parts open that it would start from. Who purges an older one has it open for a moment too.
+# etcd keeps open the WAL segments that it needs to restart. It also opens an older one briefly while purging it, so check twice.
 s_holds_deleted() { readlink "/proc/$s_etcd/fd"/* 2>/dev/null | grep -q '\.wal (deleted)'; }
 s_has_log() {
   set -- "$DATA"/member/wal/*.wal

@@ -1,13 +1,13 @@
-# The function `s_loose_pods` prints what pods that run here have lost of their network. The CNI plugins are asked when a pod starts, and never again.
+# `s_loose_pods` prints the running pods whose network setup is damaged. CNI plugins run only when a pod starts, so they never repair it.
 #
 #   unplugged POD LINK PID      its link is not on the bridge BRIDGE
-#   stranded POD LINK           the same, and the bridge is not its gateway: the node has had another subnet
-#   unleased POD ADDRESS ID     host-local has no file for its address in LEASES, and would give it to another pod
-#   doubled POD ADDRESS         it has done so
+#   stranded POD LINK           the same, and the bridge is not its gateway: the node's subnet has changed
+#   unleased POD ADDRESS ID     host-local has no file for its address in LEASES, and could assign it to another pod
+#   doubled POD ADDRESS         host-local has assigned its address to another pod
 #
-# TASKS have a directory for each container. SUBNET_FILE is flanneld's; where that is gone too, pods of any subnet count.
+# TASKS contain a directory for each container. SUBNET_FILE is flanneld's subnet file; if it is missing too, pods of any subnet count.
 
-# Without a process, since every run asks. The bridge plugin calls its links veth and eight digits.
+# A quick check that starts no process, because every run makes it. The bridge plugin names its links veth plus eight hex digits.
 s_seems_whole() {
   s_links=0
   for s_link in /sys/class/net/veth????????; do
@@ -21,7 +21,7 @@ s_seems_whole() {
 }
 s_ip_of_pod() { nsenter -t "$s_pid" -n ip -o "$@" 2>/dev/null; }
 s_annotation() { sed -n "s/.*\"io.kubernetes.cri.$1\": *\"\([a-z0-9.-]*\)\".*/\1/p" "$s_task/config.json" 2>/dev/null; }
-# A pod that has ended meanwhile has lost nothing.
+# Skips a pod that has exited in the meantime.
 s_tell() { [ ! -e "/proc/$s_pid/ns/net" ] || echo "$1 $(s_annotation sandbox-namespace)/$(s_annotation sandbox-name) $2"; }
 s_look_at_task() {
   [ "$(s_annotation container-type)" = sandbox ] && s_pid=$(cat "$s_task/init.pid" 2>/dev/null) || return 0
@@ -30,7 +30,7 @@ s_look_at_task() {
   s_link=$(ip -o link show type veth 2>/dev/null | sed -n "s/^$s_peer: \(veth[0-9a-f]\{8\}\)@.*/\1/p")
   [ -n "$s_link" ] || return 0
   if ! s_ip_of_pod -4 route show default | grep -qF "${s_gateway:+via $s_gateway} dev eth0"; then
-    # Another plugin may have given the link an address in the place of a bridge.
+    # Another plugin may have given the link an address instead of attaching it to a bridge.
     [ -e "/sys/class/net/$s_link/master" ] || [ -n "$(ip -o -4 address show "$s_link" 2>&1)" ] || s_tell stranded "$s_link"
     return 0
   fi

@@ -1,11 +1,11 @@
-# Prints `runs DAEMON VERSION` for what of DAEMONS runs on the host, or is there to be started, and `flag DAEMON NAME=VALUE` of FLAGS (with | between them) as it was
-# started with. A process says it of itself: /proc has its program and its command line, whatever files were changed since. BIN has our programs.
-# Prints `endpoint HOST:PORT` for where the kubelet is sent to reach the API, `domain NAME` for its cluster domain, `backend TYPE [MTU]` for that of flannel, and
-# `api-age SECONDS` for how long its API server runs.
+# Prints `runs DAEMON VERSION` for each of DAEMONS that is running or installed, and `flag DAEMON NAME=VALUE` for each of FLAGS (separated
+# by |) that it was started with. Both come from /proc, so files changed since the start do not matter. BIN has Slipway's programs. Also
+# prints `endpoint HOST:PORT` for the kubelet's API endpoint, `domain NAME` for its cluster domain, `backend TYPE [MTU]` for flannel's
+# backend, and `api-age SECONDS` for the API server's uptime.
 #
-# What runs is asked about together: a process for each daemon and question took longer than everything else that a host is asked. For a daemon that is
-# being restarted its files speak, as for one that is stopped: one that said nothing would be held against no guard. Stands behind engine/state.sh, which has
-# asked systemd.
+# All running daemons are inspected together, because one process per daemon and query took longer than all other host queries combined. A
+# daemon that is restarting is read from its files, like a stopped one; otherwise it would report nothing and escape the safety checks.
+# Follows engine/state.sh, which has queried systemd.
 
 sed -n 's#^ *server: "\{0,1\}https://\([^"]*\).*#endpoint \1#p
 s#^clusterDomain: "\{0,1\}\([^"]*\).*#domain \1#p
@@ -22,11 +22,11 @@ while IFS='=' read -r s_key s_value; do
   case $s_key in
     Id) s_id=${s_value%.service} ;;
     MainPID) s_pid=$s_value ;;
-    # Between two units. A timer has no process.
+    # An empty line separates two units. A timer has no MainPID.
     '') s_id='' s_pid='' ;;
   esac
   case " $DAEMONS " in *" $s_id "*) [ -n "$s_pid" ] || continue ;; *) continue ;; esac
-  # The 22nd word is its start, in hundredths of a second since the boot: proc_pid_stat(5).
+  # Field 22 is the start time, in hundredths of a second since boot: proc_pid_stat(5).
   [ "$s_id" != kube-apiserver ] || [ "$s_pid" = 0 ] || awk 'NR == 1 { up = $1 } NR == 2 { printf "api-age %d\n", up - $22 / 100 }' /proc/uptime "/proc/$s_pid/stat"
   if s_runs_program "$s_pid"; then
     s_asked="$s_asked $s_id:$s_pid" s_programs="$s_programs /proc/$s_pid/exe" s_lines="$s_lines /proc/$s_pid/cmdline"

@@ -230,10 +230,55 @@ describe('addons of the cluster file', () => {
     await lab.kubectl('-n kube-system delete secret metrics-server');
     const { stdout } = await lab.ok('plan', '-v');
     expect(stdout).toContain('give metrics-server its certificate');
-    expect(stdout).toContain('apply 6 objects of spec.addons.manifests (missing: object v1 ConfigMap /note)');
+    expect(stdout).toContain('apply 6 objects of spec.addons.manifests (missing: ConfigMap note)');
     await lab.ok('apply', '--yes');
     expect(await there('configmap note')).toBe(true);
     await unchanged();
+  });
+
+  const states = async (): Promise<string[]> => {
+    const { addons } = JSON.parse((await lab.ok('addons', 'list', '-o', 'json')).stdout) as { addons: { name: string; state: string }[] };
+    return addons.map(({ name, state }) => `${name} ${state}`);
+  };
+
+  test('a finished Job does not run again when another file changes, and every add-on is listed as healthy', async () => {
+    await writeFile(path('note.yaml'), NOTE('changed'));
+    const { stderr } = await lab.ok('apply', '--yes');
+    expect(stderr).toMatch(/ConfigMap note\n[^]*- +text: first\n +\+ +text: changed/);
+    expect(
+      await lab.on(
+        'cp-1',
+        `grep '"verb":"patch".*"resource":"jobs"' /var/log/kubernetes/audit.log | grep -c 'fieldManager=slipway-manifests'`,
+      ),
+    ).toBe('1');
+    expect(await states()).toEqual(['coredns healthy', 'metrics-server healthy', 'manifests healthy']);
+    expect((await lab.ok('addons', 'list')).stdout).toMatch(/^manifests +manifests +6 +healthy$/m);
+  });
+
+  test('a broken add-on fails apply with a remedy, and blocks neither another add-on nor a key rotation', async () => {
+    const before = await readFile(path('cluster.yaml'), 'utf8');
+    const job = (image: string): Promise<void> =>
+      writeFile(
+        path('prod/job.yaml'),
+        JOB.replace('once', 'stays')
+          .replace(/.*ttl.*\n/, '')
+          .replace('image: none', `image: ${image}`),
+      );
+    await mkdir(path('prod'));
+    await writeFile(path('prod/kustomization.yaml'), 'resources: [job.yaml]\n');
+    await job('first');
+    await writeFile(path('cluster.yaml'), before.replace('manifests: [', 'kustomize: [prod], manifests: ['));
+    await lab.ok('apply', '--yes');
+    await job('second');
+    await writeFile(path('note.yaml'), NOTE('beside'));
+    const { exitCode, stderr } = await lab.slipway('apply', '--yes');
+    expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/ADDON_IMMUTABLE[^]*kubectl -n default delete job stays/)]);
+    expect(await lab.kubectl("get configmap note -o jsonpath='{.data.text}'")).toBe('beside');
+    expect((await lab.ok('status')).stdout).toContain('manifests (healthy), prod (failed)');
+    await lab.ok('secrets', 'rotate', 'encryption-key', '--yes');
+    await writeFile(path('cluster.yaml'), before);
+    await lab.ok('apply', '--yes');
+    expect([await there('job stays'), (await states()).length]).toEqual([false, 3]);
   });
 
   test('a changed file is applied, and what left the files is deleted and nothing else', async () => {
@@ -242,7 +287,6 @@ describe('addons of the cluster file', () => {
     await writeFile(path('manifests/a-shop.yaml'), SHOP.split('---\n')[2]!.replace(', namespace: stray', ''));
     const { stdout } = await lab.ok('plan', '--delete-data');
     expect(stdout.split('This plan deletes:')[1]!.match(/(?<=^ {2}- )[^,\n]+/gm)).toEqual([
-      'Job once',
       'Lamp shop/desk',
       'Secret shop/keys',
       'CustomResourceDefinition lamps.example.com',
@@ -258,11 +302,13 @@ describe('addons of the cluster file', () => {
     await unchanged();
   });
 
-  test('a key that leaves stringData leaves the Secret; an object that failed under another line stays', async () => {
+  test('a key that leaves stringData leaves the Secret; a refused change is rolled back, and its objects can be applied later', async () => {
     const secret = (keys: string): string => `{ apiVersion: v1, kind: Secret, metadata: { name: users }, stringData: { ${keys} } }`;
     const role = (metadata: string, verbs: string): string =>
       `{ apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: { ${metadata} }, rules: [{ nonResourceURLs: [/a], verbs: [${verbs}] }] }`;
-    await writeFile(path('manifests/c-more.yaml'), `${secret('alice: 2026-01-01, bob: b')}\n---\n${role('name: mine, namespace: a', '')}`);
+    await writeFile(path('manifests/c-more.yaml'), secret('alice: 2026-01-01, bob: b'));
+    await lab.ok('apply', '--yes');
+    await writeFile(path('manifests/c-more.yaml'), `${secret('bob: c')}\n---\n${role('name: mine, namespace: a', '')}`);
     expect((await lab.slipway('apply', '--yes')).exitCode).toBe(1);
     expect(await lab.kubectl('get secret users -o jsonpath={.data.bob}')).toBe('Yg==');
     await writeFile(path('manifests/c-more.yaml'), `${secret('alice: 2026-01-01')}\n---\n${role('name: mine', 'get')}`);
@@ -314,16 +360,16 @@ describe('addons of the cluster file', () => {
 
   test('leave the cluster when they leave the file, and take nothing along that was not theirs', async () => {
     await lab.kubectl('create namespace precious');
-    const record = await lab.kubectl("-n kube-system get configmap slipway-manifests -o jsonpath='{.data.objects}'");
-    const objects = `${record}\n{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"precious"}}\n`;
-    await lab.kubectl(`-n kube-system patch configmap slipway-manifests --type merge -p '${JSON.stringify({ data: { objects } })}'`);
+    const record = await lab.kubectl("-n kube-system get configmap slipway-addon-manifests -o jsonpath='{.data.objects}'");
+    const objects = `${record}\n{"apiVersion":"v1","kind":"Namespace","name":"precious"}\n`;
+    await lab.kubectl(`-n kube-system patch configmap slipway-addon-manifests --type merge -p '${JSON.stringify({ data: { objects } })}'`);
     await clusterFile('{ metricsServer: false }');
     const { stdout } = await lab.ok('plan');
     expect(stdout).toContain('remove metrics-server');
     await lab.ok('apply', '--yes', '--delete-data');
     const left = 'secret,deployment,service,serviceaccount,rolebinding,clusterrole,clusterrolebinding,apiservice';
     expect(await lab.kubectl(`get ${left} -A -o name`)).not.toMatch(/metrics-server|metrics\.k8s\.io|aggregated-metrics/);
-    expect([await there('configmap note'), await there('-n kube-system configmap slipway-manifests')]).toEqual([false, false]);
+    expect([await there('configmap note'), await there('-n kube-system configmap slipway-addon-manifests')]).toEqual([false, false]);
     expect(await there('namespace precious')).toBe(true);
     expect(await lab.on('cp-1', 'ls /etc/kubernetes/pki | grep metrics || :')).toBe('');
     await unchanged();

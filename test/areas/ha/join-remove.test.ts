@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { keptImage } from '../../../src/artifacts/catalogue.ts';
+import { pinnedImageTag } from '../../../src/artifacts/catalog.ts';
 import { sha256Of } from '../../../src/base/digest.ts';
 import { LOCAL_ETCDCTL } from '../../../src/components/etcd.ts';
 import type { ClusterStatus } from '../../../src/verbs/status.ts';
@@ -22,7 +22,7 @@ interface Event {
 
 /** A pod that a budget holds, and one that nobody would start again. */
 function pods(node: string): string {
-  const spec = `{ nodeSelector: { kubernetes.io/hostname: ${node} }, terminationGracePeriodSeconds: 0, containers: [{ name: pause, image: '${keptImage('image-pause')}' }] }`;
+  const spec = `{ nodeSelector: { kubernetes.io/hostname: ${node} }, terminationGracePeriodSeconds: 0, containers: [{ name: pause, image: '${pinnedImageTag('image-pause')}' }] }`;
   return [
     `{ apiVersion: apps/v1, kind: Deployment, metadata: { name: held }, spec: { selector: { matchLabels: { app: held } }, template: { metadata: { labels: { app: held } }, spec: ${spec} } } }`,
     '{ apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: { name: held }, spec: { minAvailable: 1, selector: { matchExpressions: [{ key: app, operator: In, values: [held] }] } } }',
@@ -36,7 +36,7 @@ async function attachVolume(lab: TestLab, node: string): Promise<void> {
   const objects = [
     `{ apiVersion: v1, kind: PersistentVolume, metadata: { name: disk }, spec: { ${room}, capacity: { storage: 1Gi }, csi: { driver: disks.example.com, volumeHandle: one } } }`,
     `{ apiVersion: v1, kind: PersistentVolumeClaim, metadata: { name: disk }, spec: { ${room}, volumeName: disk, resources: { requests: { storage: 1Gi } } } }`,
-    `{ apiVersion: v1, kind: Pod, metadata: { name: stored }, spec: { nodeName: ${node}, containers: [{ name: pause, image: '${keptImage('image-pause')}', volumeMounts: [{ name: disk, mountPath: /disk }] }], volumes: [{ name: disk, persistentVolumeClaim: { claimName: disk } }] } }`,
+    `{ apiVersion: v1, kind: Pod, metadata: { name: stored }, spec: { nodeName: ${node}, containers: [{ name: pause, image: '${pinnedImageTag('image-pause')}', volumeMounts: [{ name: disk, mountPath: /disk }] }], volumes: [{ name: disk, persistentVolumeClaim: { claimName: disk } }] } }`,
   ];
   await lab.kubectl(`apply -f - <<'END'\n${objects.join('\n---\n')}\nEND`);
   const attachment = `csi-${sha256Of(`onedisks.example.com${node}`)}`;

@@ -4,20 +4,23 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { upgradeChecks } from '../../../src/checks/upgrade/index.ts';
 import { execLogs } from '../../../src/checks/verify/exec-logs.ts';
 import { nodes as nodesCheck } from '../../../src/checks/verify/nodes.ts';
-import { tryOut } from '../../../src/checks/verify/trial.ts';
-import type { CheckContext, Trial, VerifyCheck } from '../../../src/checks/verify/verify.ts';
-import { KUBECTL_BURST } from '../../../src/components/topology.ts';
+import { runSmokeTest } from '../../../src/checks/verify/smoke-test.ts';
+import type { CheckContext, SmokeTestResult, WorkloadCheck } from '../../../src/checks/verify/verify.ts';
 import type { Host } from '../../../src/config/cluster.ts';
-import { shellFor } from '../../../src/engine/actions/index.ts';
 import type { EngineEvent } from '../../../src/engine/events.ts';
-import { emptyState } from '../../../src/engine/state.ts';
+import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Desired } from '../../../src/engine/step.ts';
+import { kubeOn } from '../../../src/kube/client.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { nodes as nodesPhase } from '../../../src/phases/nodes.ts';
 import { drain } from '../../../src/phases/remove/drain.ts';
-import { rehearse } from '../../../src/verbs/guards/rehearsal.ts';
-import { NODES_PROBE, NODES_RECORD, parseNodes, PRINT_NODES } from '../../../src/view/nodes.ts';
+import { backendOf, isUnleased } from '../../../src/providers/network/flannel/backends.ts';
+import type { Runner } from '../../../src/remote/runner.ts';
+import { rehearse } from '../../../src/checks/guards/rehearsal.ts';
+import { withAllNodes } from '../../../src/view/nodes-probe.ts';
+import { NODES_PROBE, NODES_RECORD, nodesFrom, type Nodes } from '../../../src/view/nodes.ts';
 import { hollowCluster, readiness, type HollowCluster } from '../../helpers/hollow-cluster.ts';
+import { runTask } from '../../helpers/run-task.ts';
 import { contextOf } from '../../unit/phases/context.ts';
 import { going } from '../../unit/phases/going.ts';
 import { context as checkContext } from '../../unit/verify/situation.ts';
@@ -46,51 +49,41 @@ async function run(script: string): Promise<string> {
   return stdout;
 }
 
-const carryOut = ({ action }: Desired): Promise<string> => run(`set -e\n${shellFor(action, [])}`);
+const carryOut = ({ action }: Desired): Promise<void> => runTask(action, { context: planning, runner: hollow.observer });
 
-/** How many watches have ended: `kubectl wait` makes one for each object, one after the other. */
-async function watches(resource: 'nodes' | 'pods'): Promise<number> {
+/** The observer's state, with the nodes as gathering reads them. */
+async function gathered(): Promise<HostState> {
+  const printed = await run(NODES_PROBE.script.replace(/^\[ -f .*/, ''));
+  return withAllNodes({ ...emptyState, probes: { [NODES_PROBE.name]: printed } }, kubeOn(hollow.observer));
+}
+
+const readNodes = async (): Promise<Nodes> => nodesFrom(await gathered())!;
+
+/** How many watches have ended. */
+async function watches(resource: 'pods'): Promise<number> {
   const counter = new RegExp(`^apiserver_request_total.*,resource="${resource}".*verb="WATCH".* (\\d+)$`, 'gm');
   return [...(await hollow.ask('GET', '/metrics')).matchAll(counter)].reduce((sum, [, count]) => sum + Number(count), 0);
 }
 
 test('all nodes get their labels, and the cluster remembers which are ours', async () => {
+  const before = hollow.observer.stats.roundTrips;
   for (const step of nodesPhase.plan(planning)) await carryOut(step);
-  const found = parseNodes(await run(PRINT_NODES))!;
+  expect(hollow.observer.stats.roundTrips - before).toBeLessThanOrEqual(10 + COUNT / 100);
+  const found = await readNodes();
   const record = await hollow.ask('GET', `/api/v1/namespaces/kube-system/configmaps/${NODES_RECORD}`);
   const { data } = JSON.parse(record) as { data: Record<string, string> };
   const key = Object.keys(labels).at(-1)!;
   expect(workers.filter(({ name }) => !found.get(name)!.labels.includes(`${key}=yes`) || !data[name]?.includes(key))).toEqual([]);
 });
 
-describe('the probe of nodes', () => {
-  /** The API server refuses a list whose kind cannot be selected by that field. */
-  const probed = (selector = ''): Promise<string> =>
-    run(
-      NODES_PROBE.script
-        .replace(/^\[ -f .*/, '')
-        .replace(/timeout \d+ (.*?) --request-timeout/, `$1 --field-selector=${selector} --request-timeout`),
-    );
-  const recordIn = (printed: string): string[] => printed.split('\n').filter((line) => line.startsWith('ours '));
-
-  test('tells of every node what is ours, and nothing of other ConfigMaps', async () => {
-    const data = { 'w-1': 'of-somebody-else' };
-    await hollow.ask('POST', '/api/v1/namespaces/kube-system/configmaps', { metadata: { name: 'another' }, data });
-    await hollow.ask('POST', '/api/v1/namespaces/default/configmaps', { metadata: { name: NODES_RECORD }, data });
-    const printed = await probed();
-    expect(printed).not.toContain(data['w-1']);
-    expect(recordIn(printed)).toHaveLength(COUNT);
-    expect(parseNodes(printed)!.get('w-1')!.ours).toEqual(expect.arrayContaining(Object.keys(labels)));
-  });
-
-  test('tells the nodes when the record does not come', async () => {
-    const printed = await probed('spec.unschedulable=false');
-    expect([parseNodes(printed)?.size, recordIn(printed)]).toEqual([COUNT, []]);
-  });
-
-  test('does not say that there are none when they do not come', async () => {
-    expect(parseNodes(await probed('metadata.namespace=kube-system'))).toBeUndefined();
-  });
+test('every node is read with its managed keys, and nothing of other ConfigMaps', async () => {
+  const data = { 'w-1': 'of-another-program' };
+  await hollow.ask('POST', '/api/v1/namespaces/kube-system/configmaps', { metadata: { name: 'another' }, data });
+  await hollow.ask('POST', '/api/v1/namespaces/default/configmaps', { metadata: { name: NODES_RECORD }, data });
+  const state = await gathered();
+  expect(state.probes[NODES_PROBE.name]).not.toContain(data['w-1']);
+  expect([...nodesFrom(state)!.values()].filter(({ ours }) => ours.length > 0)).toHaveLength(COUNT);
+  expect(nodesFrom(state)!.get('w-1')!.ours).toEqual(expect.arrayContaining(Object.keys(labels)));
 });
 
 test('a node has its lease with any backend, also with udp, which does not tell its name', async () => {
@@ -98,8 +91,10 @@ test('a node has its lease with any backend, also with udp, which does not tell 
   const written = { 'w-1': leased('vxlan'), 'w-2': leased(''), 'w-3': { 'node.alpha.kubernetes.io/ttl': '0' } };
   for (const [name, annotations] of Object.entries(written))
     await hollow.ask('PATCH', `/api/v1/nodes/${name}`, { metadata: { annotations } });
-  const found = parseNodes(await run(PRINT_NODES))!;
-  expect(Object.keys(written).map((name) => found.get(name))).toMatchObject([
+  const state = await gathered();
+  const context = { ...planning, states: { [plane.name]: state } };
+  const leaseOf = (host: Host) => ({ backend: backendOf(context, host), unleased: isUnleased(nodesFrom(state)!.get(host.name)!) });
+  expect(workers.filter(({ name }) => name in written).map(leaseOf)).toEqual([
     { backend: 'vxlan', unleased: false },
     { backend: 'udp', unleased: false },
     { backend: undefined, unleased: true },
@@ -109,23 +104,27 @@ test('a node has its lease with any backend, also with udp, which does not tell 
 test('a node that is late is waited for, and not each of the others', async () => {
   const status = `/api/v1/nodes/${names.at(-1)!}/status`;
   await hollow.ask('PATCH', status, { status: readiness('False') });
-  const watched = `${hollow.observer.host} has looked`;
-  const script = nodesCheck.probe!(plane, checking)!.replace('s_differs() { ', `$&echo ${watched}; `);
-  const { stdout } = await hollow.observer.run(script, {
-    onLine: (line) => void (line === watched && hollow.ask('PATCH', status, { status: readiness('True') })),
-  });
-  expect(nodesCheck.run({ ...checking, seen: () => stdout }).message).toMatch(`${COUNT} nodes Ready`);
-  // The first few, and the one.
-  expect(await watches('nodes')).toBeGreaterThan(0);
-  expect(await watches('nodes')).toBeLessThanOrEqual(KUBECTL_BURST + 1);
+  const scripts: string[] = [];
+  const recovering: Runner['run'] = (script, options) => {
+    scripts.push(script);
+    const onLine = (line: string): void => {
+      options?.onLine?.(line);
+      if (line.includes('"ADDED"') && line.includes(`"name":"${names.at(-1)!}"`))
+        void hollow.ask('PATCH', status, { status: readiness('True') });
+    };
+    return hollow.observer.run(script, { ...options, onLine });
+  };
+  const { message } = await nodesCheck.query(kubeOn({ ...hollow.observer, run: recovering }), checking);
+  expect(message).toMatch(`${COUNT} nodes Ready`);
+  expect(scripts.filter((script) => script.includes('watch=true'))).toHaveLength(1);
 });
 
-describe('the trial', () => {
+describe('the smoke test', () => {
   const namespace = 'namespaces/slipway-verify-many';
-  let trial: Trial;
+  let smokeTest: SmokeTestResult;
 
   /** What kubelets and the controller of endpoints would do. */
-  async function startPods(trying: Promise<Trial>): Promise<void> {
+  async function startPods(trying: Promise<SmokeTestResult>): Promise<void> {
     const last = `/api/v1/${namespace}/pods/echo-${COUNT - 1}`;
     while ((await hollow.ask('GET', last).catch(() => undefined)) === undefined) {
       const ended = await Promise.race([delay(200, undefined), trying]);
@@ -134,7 +133,7 @@ describe('the trial', () => {
     const endpoints = { metadata: { name: 'echo' }, addressType: 'IPv4', endpoints: [{ addresses: ['10.244.0.2'] }] };
     await hollow.ask('POST', `/apis/discovery.k8s.io/v1/${namespace}/endpointslices`, endpoints);
     for (let i = 0; i < COUNT; i++) {
-      const status = { ...readiness('True'), phase: 'Running', podIP: `10.${128 + (i >> 8)}.${i & 255}.2` };
+      const status = { ...readiness('True'), phase: 'Running', podIP: `10.244.${i >> 7}.${(i & 127) + 2}` };
       await hollow.ask('PATCH', `/api/v1/${namespace}/pods/echo-${i}/status`, { status });
     }
   }
@@ -142,21 +141,27 @@ describe('the trial', () => {
   beforeAll(async () => {
     hollow.mute.add('echo-17');
     // What is refused here stays so, and no pod has a network from which it could call.
-    const once: VerifyCheck = { ...execLogs, work: (...of) => execLogs.work!(...of).replace(/^PATIENCE=.*/m, 'PATIENCE=0') };
-    const runner = async () => ({ ...hollow.observer, run: async () => ({ code: 0, stdout: '', stderr: '' }) });
-    const trying = tryOut({ ...checking, runner }, { checks: [once], suffix: 'many' });
+    const once: WorkloadCheck = {
+      ...execLogs,
+      work: (test, known) =>
+        execLogs.work({ ...test, shell: (script) => test.shell(script.replace(/^PATIENCE=.*/m, 'PATIENCE=0')) }, known),
+    };
+    const withoutCalls: Runner['run'] = async (script, options) =>
+      script.includes('nsenter') ? { code: 0, stdout: '', stderr: '' } : hollow.observer.run(script, options);
+    const runner = async () => ({ ...hollow.observer, run: withoutCalls });
+    const trying = runSmokeTest({ ...checking, runner }, { checks: [once], suffix: 'many' });
     await startPods(trying);
-    trial = await trying;
+    smokeTest = await trying;
   });
 
   test('finds all its pods, without a wait for each', async () => {
-    expect(trial.problem).toBeUndefined();
-    expect(names.filter((name) => trial.pods[name]!.address === undefined)).toEqual([]);
-    expect(await watches('pods')).toBeLessThanOrEqual(KUBECTL_BURST);
+    expect(smokeTest.problem).toBeUndefined();
+    expect(names.filter((name) => smokeTest.pods[name]!.address === undefined)).toEqual([]);
+    expect(await watches('pods')).toBeLessThanOrEqual(1);
   });
 
   test('has the logs of every node but the one that refuses', () => {
-    const { findings } = execLogs.run({ ...checking, trial });
+    const { findings } = smokeTest.work[execLogs.id]!;
     const { hosts, evidence } = findings!.find(({ what }) => what === 'kubectl logs does not work')!;
     expect(hosts).toEqual(['w-17']);
     expect(evidence).toMatch('echo-17');
@@ -202,10 +207,10 @@ test('an upgrade finds what pods would lose, on the nodes that it drains', async
 
 test('of many nodes that leave, none is drained while another would still take its pods', async () => {
   const limit = names.slice(-COUNT / 10);
-  const states = { [plane.name]: { ...emptyState, probes: { [NODES_PROBE.name]: await run(PRINT_NODES) } } };
+  const states = { [plane.name]: await gathered() };
   const [first, ...drains] = drain({ dead: false, force: false, timeout: 1 }).plan({ ...planning, states, limit, observer: plane.name });
   expect(drains.map(({ needs }) => needs)).toEqual(limit.map(() => [first!.id]));
   await carryOut(first!);
-  const found = parseNodes(await run(PRINT_NODES))!;
+  const found = await readNodes();
   expect(names.filter((name) => found.get(name)!.cordoned)).toEqual(limit);
 });

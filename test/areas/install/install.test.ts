@@ -2,7 +2,7 @@ import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
-import { keptImage } from '../../../src/artifacts/catalogue.ts';
+import { pinnedImageTag } from '../../../src/artifacts/catalog.ts';
 import { packageRoot } from '../../../src/base/package-root.ts';
 import { DEFAULT_KUBERNETES_VERSION } from '../../../src/config/schema.ts';
 import { powerOff, powerOn } from '../../../src/lab/index.ts';
@@ -12,6 +12,7 @@ import { loadCluster } from '../../../src/config/load.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { openCluster } from '../../../src/verbs/open/cluster.ts';
 import { planning } from '../../../src/verbs/planning.ts';
+import { NODES_PROBE, nodesFrom } from '../../../src/view/nodes.ts';
 import { binaryOf } from '../../helpers/binaries.ts';
 import { hardeningOfControlPlane, hardeningOfWorker } from '../../helpers/hardening.ts';
 import { well } from '../../helpers/installed-lab.ts';
@@ -109,7 +110,9 @@ describe('a six-line cluster file on three fresh hosts', () => {
       // These hosts come with it.
       const { [`${host}/deliver-artifacts/package-iptables`]: _, ...done } = recorded;
       expect(found).toMatchObject({ ...rest, recorded: done, commands: expect.arrayContaining([...commands]), users });
-      for (const [name, text] of Object.entries(probes))
+      for (const { name, labels, ours } of nodesFrom(believed[host])?.values() ?? [])
+        expect(nodesFrom(found)!.get(name)).toMatchObject({ labels: expect.arrayContaining([...labels]), ours });
+      for (const [name, text] of Object.entries(probes).filter(([probe]) => probe !== NODES_PROBE.name))
         expect(found.probes[name]?.split('\n')).toEqual(expect.arrayContaining(text.split('\n').filter((line) => line !== '')));
     }
   });
@@ -141,7 +144,7 @@ spec:
   securityContext: { runAsNonRoot: true, runAsUser: 65534, seccompProfile: { type: RuntimeDefault } }
   containers:
     - name: main
-      image: ${keptImage('image-coredns')}
+      image: ${pinnedImageTag('image-coredns')}
       imagePullPolicy: Never
       args: [-dns.port=8080]
       securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL], add: [NET_BIND_SERVICE] } }

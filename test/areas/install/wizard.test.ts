@@ -116,7 +116,7 @@ test('a host that is down is left out, and one that knows another user gets a lo
   await answer(/Name of the cluster:/, 'Enter');
   await skipBackup();
   await acceptKeys();
-  for (let mended = 0; mended < 2; mended++) {
+  for (let repaired = 0; repaired < 2; repaired++) {
     const [, host] = /\n\? (\S+): what now\?/.exec(await terminal.until(/\n\? \S+: what now\?/))!;
     await pick(host === address['w-2'] ? /Leave it out/ : /Log in as another user/);
     if (host === address['w-2']) continue;

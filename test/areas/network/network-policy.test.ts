@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { keptImage } from '../../../src/artifacts/catalogue.ts';
+import { pinnedImageTag } from '../../../src/artifacts/catalog.ts';
 import { sh } from '../../../src/base/quote.ts';
 import { KUBECTL } from '../../../src/components/topology.ts';
 import { requireHost, requireRecord } from '../../../src/lab/record.ts';
@@ -25,7 +25,7 @@ spec:
   nodeName: ${node}
   terminationGracePeriodSeconds: 0
   containers:
-${[1053, 1054].map((port) => `    - { name: port-${port}, image: '${keptImage('image-coredns')}', command: [/coredns, -dns.port, '${port}'] }`).join('\n')}`;
+${[1053, 1054].map((port) => `    - { name: port-${port}, image: '${pinnedImageTag('image-coredns')}', command: [/coredns, -dns.port, '${port}'] }`).join('\n')}`;
 
 const objects = (excepted: string): string[] => [
   ...['shop', 'ops'].flatMap((name) => [

@@ -1,8 +1,8 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
-import { CNI_CONFIG } from '../../../src/components/cni.ts';
 import { requireHost, requireRecord } from '../../../src/lab/record.ts';
+import { CNI_CONFIG } from '../../../src/providers/network/flannel/cni-config.ts';
 import { killedAt, whenDone } from '../../helpers/apply.ts';
 import { well } from '../../helpers/installed-lab.ts';
 import { losePower, testLab, WITH_PACKAGES, type TestLab } from '../../helpers/lab.ts';

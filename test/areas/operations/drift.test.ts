@@ -2,8 +2,8 @@ import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
-import { LEASES } from '../../../src/components/flanneld.ts';
-import { DELETED, mended, MIXTURE } from '../../helpers/hands.ts';
+import { LEASES } from '../../../src/providers/network/flannel/flanneld.ts';
+import { DELETED, repaired, MIXTURE } from '../../helpers/hands.ts';
 import { installedLab } from '../../helpers/installed-lab.ts';
 import type { TestLab } from '../../helpers/lab.ts';
 import { callServer, startServer } from '../../helpers/server-pod.ts';
@@ -67,7 +67,7 @@ describe('drift', () => {
   test.each([
     ['deleted', DELETED],
     ['a mixture of all else, and a repair that is killed', MIXTURE],
-  ])('of every file, link and directory of a control plane and a worker is mended: %s', (_, hands) => mended(lab, hands));
+  ])('of every file, link and directory of a control plane and a worker is mended: %s', (_, hands) => repaired(lab, hands));
 
   test('of a file that nobody may replace is named with its path, and mended when somebody may', async () => {
     await lab.on('w-1', 'chmod 0644 /etc/kubernetes/pki/flannel-node.key && chattr +i /etc/kubernetes/pki/flannel-node.key');

@@ -1,7 +1,7 @@
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { keptImage } from '../../../src/artifacts/catalogue.ts';
+import { pinnedImageTag } from '../../../src/artifacts/catalog.ts';
 import { sh } from '../../../src/base/quote.ts';
 import { powerOff } from '../../../src/lab/index.ts';
 import { installedLab } from '../../helpers/installed-lab.ts';
@@ -21,7 +21,7 @@ spec:
     spec:
       terminationGracePeriodSeconds: 0
       volumes: [{ name: cache, emptyDir: {} }]
-      containers: [{ name: pause, image: '${keptImage('image-pause')}', volumeMounts: [{ name: data, mountPath: /data }] }]
+      containers: [{ name: pause, image: '${pinnedImageTag('image-pause')}', volumeMounts: [{ name: data, mountPath: /data }] }]
 `;
 
 const SHOP = `{ apiVersion: v1, kind: Namespace, metadata: { name: shop } }
@@ -62,7 +62,7 @@ const CONFIGURATION = 'find /etc/kubernetes /etc/slipway ! -type d -o -empty | s
 
 /** Stores an image as a Docker does that was installed after the cluster, and keeps a containerd to read it with afterwards. */
 const ADD_DOCKER_IMAGE = `set -e; PATH=$PATH:/opt/slipway/bin
-ctr -n k8s.io images export --local /var/tmp/image.tar ${keptImage('image-pause')} && ctr -n moby images import --local /var/tmp/image.tar
+ctr -n k8s.io images export --local /var/tmp/image.tar ${pinnedImageTag('image-pause')} && ctr -n moby images import --local /var/tmp/image.tar
 cp -L /opt/slipway/bin/containerd /opt/slipway/bin/ctr /var/tmp`;
 const STORED_IMAGES = `set -e; systemd-run --quiet --service-type=notify --unit theirs /var/tmp/containerd
 echo complete: $(/var/tmp/ctr -n moby images check -q); echo cluster: $(/var/tmp/ctr -n k8s.io images ls -q; /var/tmp/ctr -n k8s.io containers ls -q)`;
@@ -98,7 +98,7 @@ describe('user data', () => {
     await writeFile(path('manifests/hook.yaml'), webhook('placeholder', 7));
     await rm(path('manifests/shop/all.yaml'));
     const { stderr } = await lab.ok('apply', '--yes', '-v');
-    const kept = 'to protect user data: StatefulSet queue, PersistentVolumeClaim shop/orders, Namespace shop';
+    const kept = 'to protect user data: PersistentVolumeClaim shop/orders, StatefulSet default/queue, Namespace shop';
     expect(stderr).toContain(kept);
     expect(stderr).toContain('This plan deletes:\n  - ConfigMap shop/note\n\n');
     expect(stderr).toContain('except fields that other controllers own: webhooks.hook.example.com.clientConfig.caBundle');
@@ -138,7 +138,7 @@ describe('user data', () => {
     expect(stderr).toContain('  - w-2: PersistentVolume disk and its claim default/data-db-0\n');
     await lab.kubectl('wait --for=delete pv/disk --timeout=120s');
     expect((await lab.on('w-2', CONFIGURATION)).split('\n')).toEqual(STATIC_PODS);
-    expect(await lab.on('w-2', STORED_IMAGES)).toBe(`complete: ${keptImage('image-pause')}\ncluster:`);
+    expect(await lab.on('w-2', STORED_IMAGES)).toBe(`complete: ${pinnedImageTag('image-pause')}\ncluster:`);
   });
 
   test('is safe from a second writer: --dead is refused until the node is off', async () => {

@@ -87,7 +87,7 @@ describe('a cluster and what belongs to it', () => {
     const other = join(lab.directory, 'other');
     await mkdir(other);
     const theirs = await openState(join(other, `${lab.name}.state`), { cluster: lab.name });
-    for (const authority of authorities) await theirs.createAuthority(authority);
+    for (const authority of authorities) await theirs.createCa(authority);
     await theirs.close();
     await writeFile(join(other, 'cluster.yaml'), text.replaceAll('./', '../'));
     await refused('CLUSTER_FOREIGN', [...everyVerb(), `reset --confirm ${lab.name} --cluster-id ${'0'.repeat(32)}`], other);
@@ -234,7 +234,7 @@ describe('a cluster and what belongs to it', () => {
 
   test('is brought back by apply where a host was given the authorities of another', async () => {
     const theirs = await openState(join(lab.directory, 'other', `${lab.name}.state`), { cluster: lab.name });
-    const authority = Buffer.from(await theirs.authorityCertificate('kubernetes')).toString('base64');
+    const authority = Buffer.from(await theirs.caCertificate('kubernetes')).toString('base64');
     await theirs.close();
     const start = 'systemctl show -p MainPID --value kubelet kube-proxy kube-router flanneld';
     // What they made for the host would lie there, too: it is theirs, whatever is in it.

@@ -1,7 +1,7 @@
 import { readFile, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { keptImage } from '../../../src/artifacts/catalogue.ts';
+import { pinnedImageTag } from '../../../src/artifacts/catalog.ts';
 import { DAY } from '../../../src/base/time.ts';
 import { PKI } from '../../../src/components/topology.ts';
 import { testLab, WITH_PACKAGES, type TestLab } from '../../helpers/lab.ts';
@@ -18,7 +18,7 @@ beforeAll(async () => {
   state = join(lab.directory, `${lab.name}.state`);
   installation = (await lab.ok('apply', '--yes')).stderr;
   await lab.kubectl('create secret generic kept --from-literal=password=correct-horse');
-  await lab.kubectl(`create deployment shop --replicas=2 --image=${keptImage('image-coredns')} -- /coredns -dns.port 1053`);
+  await lab.kubectl(`create deployment shop --replicas=2 --image=${pinnedImageTag('image-coredns')} -- /coredns -dns.port 1053`);
   await lab.kubectl('rollout status deployment shop --timeout=180s');
 });
 afterAll(() => lab.down());

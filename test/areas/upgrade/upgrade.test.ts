@@ -1,18 +1,18 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { componentVersions, keptImage } from '../../../src/artifacts/catalogue.ts';
+import { componentVersions, pinnedImageTag } from '../../../src/artifacts/catalog.ts';
 import { hasDataOf, LOCAL_ETCDCTL } from '../../../src/components/etcd.ts';
 import { powerOff, powerOn } from '../../../src/lab/index.ts';
 import { errorsIn, killedAt, watched, whenDone } from '../../helpers/apply.ts';
-import { EXITS, mend, spoil } from '../../helpers/bad-binary.ts';
+import { EXITS, runRepair, spoil } from '../../helpers/bad-binary.ts';
 import { testLab, WITH_PACKAGES, type Finished, type TestLab } from '../../helpers/lab.ts';
 import { refused } from '../../helpers/refused.ts';
 import { installAt, kubeletVersions, NEW, OLD } from '../../helpers/versions.ts';
 
 /** What an upgrade would get stuck at: on the control plane, from which pods can move to the worker. */
 function stuck(): string {
-  const spec = `{ nodeName: cp-1, tolerations: [{ operator: Exists }], terminationGracePeriodSeconds: 0, volumes: [{ name: scratch, emptyDir: {} }], containers: [{ name: pause, image: '${keptImage('image-pause')}' }] }`;
+  const spec = `{ nodeName: cp-1, tolerations: [{ operator: Exists }], terminationGracePeriodSeconds: 0, volumes: [{ name: scratch, emptyDir: {} }], containers: [{ name: pause, image: '${pinnedImageTag('image-pause')}' }] }`;
   const rule = '{ apiGroups: [""], apiVersions: [v1], operations: [CREATE], resources: [pods] }';
   return [
     `{ apiVersion: apps/v1, kind: Deployment, metadata: { name: held }, spec: { selector: { matchLabels: { app: held } }, template: { metadata: { labels: { app: held } }, spec: ${spec} } } }`,
@@ -107,7 +107,7 @@ for d in *; do if [ -L $d ]; then cp -P $d /opt/slipway; else mkdir /opt/slipway
     expect(await killedAt(lab, ['upgrade', '--to', NEW, '--yes'], whenDone('cp-1/deliver-artifacts/kube-apiserver'))).toBe('SIGKILL');
     const program = { host: 'cp-1', name: 'kube-apiserver', version: NEW };
     await spoil(lab, program, EXITS);
-    const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes').finally(() => mend(lab, program));
+    const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes').finally(() => runRepair(lab, program));
     expect([exitCode, ...errorsIn(stderr)]).toEqual([
       1,
       expect.stringContaining('the change was rolled back, and the component is healthy again'),
@@ -138,7 +138,7 @@ for d in *; do if [ -L $d ]; then cp -P $d /opt/slipway; else mkdir /opt/slipway
   test('goes no further than the first node on which the new version does not start, and puts that one back', async () => {
     const program = { host: 'w-1', name: 'kube-proxy', version: NEW };
     await spoil(lab, program, EXITS);
-    const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes').finally(() => mend(lab, program));
+    const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes').finally(() => runRepair(lab, program));
     expect([exitCode, stderr]).toEqual([
       1,
       expect.stringMatching(/w-1: .*; the change was rolled back, and the component is healthy again/),

@@ -7,14 +7,14 @@ import { execa } from 'execa';
 import { sha256Of } from '../../../src/base/digest.ts';
 import { sha256OfFile } from '../../../src/artifacts/files.ts';
 import { createStore, type Store } from '../../../src/artifacts/store.ts';
-import type { Archive, LockedArtefact } from '../../../src/artifacts/types.ts';
+import type { Archive, LockedArtifact } from '../../../src/artifacts/types.ts';
 import { scratch, textSource, tool } from './fixture.ts';
 
 let directory: string;
 let remove: () => Promise<void>;
 let store: Store;
-let locked: LockedArtefact;
-let image: LockedArtefact;
+let locked: LockedArtifact;
+let image: LockedArtifact;
 
 beforeEach(async () => {
   ({ path: directory, remove } = await scratch());
@@ -23,7 +23,7 @@ beforeEach(async () => {
     source: textSource({ tool: 'binary '.repeat(50_000), toolctl: 'control' }),
   });
   const resolved = await store.resolve([tool, { ...tool, name: 'image-tool', files: ['image-tool.tar'] }]);
-  [locked, image] = resolved as [LockedArtefact, LockedArtefact];
+  [locked, image] = resolved as [LockedArtifact, LockedArtifact];
 });
 afterEach(() => remove());
 

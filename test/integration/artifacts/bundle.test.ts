@@ -2,12 +2,12 @@ import { mkdir, readFile, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
-import { checkEveryByte } from '../../../src/artifacts/bundle-file.ts';
+import { verifyBundleFile } from '../../../src/artifacts/bundle-file.ts';
 import { readContents, verifyOnce, writeBundle } from '../../../src/artifacts/bundle.ts';
 import { writeLock } from '../../../src/artifacts/lock-file.ts';
 import { sourceFor } from '../../../src/artifacts/sources.ts';
 import { createStore, type Store } from '../../../src/artifacts/store.ts';
-import type { LockedArtefact } from '../../../src/artifacts/types.ts';
+import type { LockedArtifact } from '../../../src/artifacts/types.ts';
 import { scratch, textSource, tool } from './fixture.ts';
 
 const other = { ...tool, name: 'other', files: ['other'] };
@@ -15,7 +15,7 @@ const other = { ...tool, name: 'other', files: ['other'] };
 let directory: string;
 let remove: () => Promise<void>;
 let store: Store;
-let locked: LockedArtefact[];
+let locked: LockedArtifact[];
 let bundle: string;
 
 beforeEach(async () => {
@@ -51,14 +51,14 @@ describe('a bundle', () => {
   test('is not blamed for a disk that is full', () =>
     onDisk('size=100k,mode=700', () => expect(elsewhere().resolve([tool])).rejects.toMatchObject({ code: 'ARTIFACT_CACHE_UNUSABLE' })));
 
-  test('carries artefacts to a machine that has nothing else', async () => {
+  test('carries artifacts to a machine that has nothing else', async () => {
     expect((await readContents(bundle)).artifacts).toHaveLength(2);
     const there = elsewhere();
     expect(await there.resolve([tool, other])).toEqual(locked);
     expect(await readFile(await there.path(locked[1]!, 'other'), 'utf8')).toBe('other');
   });
 
-  test('has the same bytes for the same artefacts', async () => {
+  test('has the same bytes for the same artifacts', async () => {
     const again = join(directory, 'again.bundle');
     await writeBundle({ parts: [...locked].reverse().map((entry) => ({ store, locked: entry })), path: again });
     expect(await readFile(again)).toEqual(await readFile(bundle));
@@ -97,9 +97,9 @@ describe('a bundle', () => {
   });
 
   test('is refused when an archive in it has other files than it says', async () => {
-    const liar: LockedArtefact = { ...locked[1]!, files: { other: '1'.repeat(64) } };
+    const liar: LockedArtifact = { ...locked[1]!, files: { other: '1'.repeat(64) } };
     await writeBundle({ parts: [{ store: { archive: () => store.archive(locked[1]!, 'zstd') }, locked: liar }], path: bundle });
-    await checkEveryByte(bundle);
+    await verifyBundleFile(bundle);
     await expect(elsewhere().resolve([other])).rejects.toMatchObject({
       code: 'ARTIFACT_BUNDLE_INVALID',
       evidence: expect.stringMatching(/^other in other-1\.0\.0-amd64\.tar\.zst: expected sha256 1{64}, got/),
@@ -113,7 +113,7 @@ describe('a bundle', () => {
 
   test('is whole only when no byte of it has changed', async () => {
     const whole = await readFile(bundle);
-    expect((await checkEveryByte(bundle)).members.map(({ name }) => name)).toHaveLength(2);
+    expect((await verifyBundleFile(bundle)).members.map(({ name }) => name)).toHaveLength(2);
     const damaged = join(directory, 'damaged');
     // Contents, headers, the space between members and the end, and the members themselves.
     const { members } = await readContents(bundle);
@@ -126,17 +126,17 @@ describe('a bundle', () => {
       const copy = Buffer.from(whole);
       copy[at]! ^= 1;
       await writeFile(damaged, copy);
-      expect([at, await checkEveryByte(damaged).then(String, (error: { code: string }) => error.code)]).toEqual([
+      expect([at, await verifyBundleFile(damaged).then(String, (error: { code: string }) => error.code)]).toEqual([
         at,
         'ARTIFACT_BUNDLE_INVALID',
       ]);
     }
     for (const length of [0, 100, 512, whole.length - 512, whole.length - 1]) {
       await writeFile(damaged, whole.subarray(0, length));
-      await expect(checkEveryByte(damaged)).rejects.toMatchObject({ code: 'ARTIFACT_BUNDLE_INVALID' });
+      await expect(verifyBundleFile(damaged)).rejects.toMatchObject({ code: 'ARTIFACT_BUNDLE_INVALID' });
     }
     await writeFile(damaged, Buffer.concat([whole, Buffer.alloc(512)]));
-    await expect(checkEveryByte(damaged)).rejects.toMatchObject({ code: 'ARTIFACT_BUNDLE_INVALID' });
+    await expect(verifyBundleFile(damaged)).rejects.toMatchObject({ code: 'ARTIFACT_BUNDLE_INVALID' });
   });
 
   test('is read once, and again when it was touched', async () => {

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
-import { filesOf } from '../../../src/artifacts/catalogue.ts';
+import { filesOf } from '../../../src/artifacts/catalog.ts';
 import { buildGo } from '../../../src/artifacts/go/build.ts';
 import { recipeOf } from '../../../src/artifacts/go/recipes.ts';
 import { goSource } from '../../../src/artifacts/go/source.ts';

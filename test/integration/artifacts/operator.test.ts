@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { remember } from '../../../src/artifacts/cache.ts';
 import { createStore, type Store } from '../../../src/artifacts/store.ts';
-import type { LockedArtefact } from '../../../src/artifacts/types.ts';
+import type { LockedArtifact } from '../../../src/artifacts/types.ts';
 import { execute, type Outcome } from '../../../src/engine/execute.ts';
 import { operator } from '../../../src/phases/context/operator.ts';
-import { artefactOf } from '../../../src/phases/deliver-artifacts.ts';
+import { artifactOf } from '../../../src/phases/deliver-artifacts.ts';
 import type { State } from '../../../src/pki/state.ts';
 import { shellHost } from '../../helpers/shell-host.ts';
 import { stepOf } from '../../helpers/spelt.ts';
@@ -18,19 +18,19 @@ const path = process.env['PATH'];
 let directory: string;
 let remove: () => Promise<void>;
 let store: Store;
-let artifacts: LockedArtefact[];
+let artifacts: LockedArtifact[];
 
 beforeEach(async () => {
   ({ path: directory, remove } = await scratch());
   store = createStore({ cacheDirectory: join(directory, 'cache'), source: textSource({ kubelet: 'binary '.repeat(500_000) }) });
-  artifacts = await store.resolve(['kubelet', 'runc'].map((name) => artefactOf(context, context.cluster.hosts[0]!, name)));
+  artifacts = await store.resolve(['kubelet', 'runc'].map((name) => artifactOf(context, context.cluster.hosts[0]!, name)));
 });
 afterEach(async () => {
   process.env['PATH'] = path;
   await remove();
 });
 
-/** What hosts with these commands are sent of an artefact. */
+/** What hosts with these commands are sent of an artifact. */
 function sentTo(commands: readonly string[]) {
   const facts = Object.fromEntries(Object.entries(context.facts).map(([name, known]) => [name, { ...known, commands }]));
   const { materials } = operator({ context: { ...context, facts, lock: { version: 1, artifacts } }, store, state: {} as State });

@@ -4,10 +4,10 @@ import { writeBundle } from '../../../src/artifacts/bundle.ts';
 import { writeLock } from '../../../src/artifacts/lock-file.ts';
 import { isPackages } from '../../../src/artifacts/package-names.ts';
 import { createStore } from '../../../src/artifacts/store.ts';
-import type { Artefact, LockedArtefact } from '../../../src/artifacts/types.ts';
+import type { Artifact, LockedArtifact } from '../../../src/artifacts/types.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { artefactsToFetch } from '../../../src/phases/fetch-artifacts.ts';
-import { checkBundle } from '../../../src/verbs/guards/bundle.ts';
+import { artifactsToFetch } from '../../../src/phases/fetch-artifacts.ts';
+import { checkBundle } from '../../../src/checks/guards/bundle.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { bundleOf, storeFor } from '../../../src/verbs/open/store.ts';
 import { contextOf } from '../../unit/phases/context.ts';
@@ -15,16 +15,16 @@ import { scratch, textSource } from './fixture.ts';
 
 let directory: string;
 let remove: () => Promise<void>;
-let made: readonly LockedArtefact[];
+let made: readonly LockedArtifact[];
 beforeAll(async () => {
   ({ path: directory, remove } = await scratch());
   const store = createStore({ cacheDirectory: join(directory, 'office'), source: textSource({}) });
-  made = await store.resolve([...artefactsToFetch(contextOf()), packages('debian-12', 'haproxy'), packages('debian-13', 'haproxy')]);
+  made = await store.resolve([...artifactsToFetch(contextOf()), packages('debian-12', 'haproxy'), packages('debian-13', 'haproxy')]);
   await writeBundle({ parts: made.map((locked) => ({ store, locked })), path: join(directory, 'prod.bundle') });
 });
 afterAll(() => remove());
 
-const packages = (system: string, name: string): Artefact => ({
+const packages = (system: string, name: string): Artifact => ({
   name: `packages-${system}`,
   version: '2.6.12-0a1b2c3d',
   arch: 'amd64',
@@ -32,17 +32,17 @@ const packages = (system: string, name: string): Artefact => ({
 });
 const isPackagesOf =
   (system: string) =>
-  ({ name }: LockedArtefact): boolean =>
+  ({ name }: LockedArtifact): boolean =>
     name === `packages-${system}`;
 
 /** What is done before a host is touched: its code when it refuses. */
-async function check(lock: readonly LockedArtefact[], change: (context: Context) => Context = (context) => context): Promise<string> {
+async function check(lock: readonly LockedArtifact[], change: (context: Context) => Context = (context) => context): Promise<string> {
   const lockPath = join(directory, 'cluster.lock');
   await writeLock(lockPath, { version: 1, artifacts: lock });
   const cluster = { artifacts: { source: { bundle: join(directory, 'prod.bundle') }, overrides: {} } };
   const place = { clusterFile: join(directory, 'cluster.yaml'), env: { XDG_CACHE_HOME: directory } };
   const [bundle, store] = [bundleOf(cluster, place)!, storeFor(cluster, place)];
-  const context = change({ ...contextOf(), packages: (await bundle.artefacts()).filter(isPackages) });
+  const context = change({ ...contextOf(), packages: (await bundle.artifacts()).filter(isPackages) });
   const open = {
     bundle,
     store,
@@ -82,8 +82,8 @@ describe('a bundle', () => {
 
   test('need not have what is locked and in the cache, such as the version before', async () => {
     const older = contextOf('  kubernetes: { version: 1.36.3 }');
-    const before = artefactsToFetch(older).filter(({ name, version }) => !made.some((one) => one.name === name && one.version === version));
-    const into = (cache: string): Promise<LockedArtefact[]> =>
+    const before = artifactsToFetch(older).filter(({ name, version }) => !made.some((one) => one.name === name && one.version === version));
+    const into = (cache: string): Promise<LockedArtifact[]> =>
       createStore({ cacheDirectory: join(directory, cache), source: textSource({}) }).resolve(before);
     const lock = [...made, ...(await into('office'))];
     expect(await check(lock, () => older)).toMatch(/^ARTIFACT_NOT_IN_BUNDLE/);

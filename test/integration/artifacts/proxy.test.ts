@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
-import { artefactsFor } from '../../../src/artifacts/catalogue.ts';
+import { artifactsFor } from '../../../src/artifacts/catalog.ts';
 import { getText } from '../../../src/artifacts/release/http.ts';
 import { storeFor } from '../../../src/verbs/open/store.ts';
 import { scratch } from './fixture.ts';
@@ -115,7 +115,7 @@ describe('the automatic source says why the release sites cannot be reached', ()
       { artifacts: { source: 'auto', overrides: {}, verifySignatures: false } },
       { clusterFile: join(directory, 'cluster.yaml'), env, onWarning: (warning) => warnings.push(warning) },
     );
-    const error = await store.resolve(artefactsFor({ kubernetesVersion: '1.36.3', arch: 'amd64' })).catch((thrown: unknown) => thrown);
+    const error = await store.resolve(artifactsFor({ kubernetesVersion: '1.36.3', arch: 'amd64' })).catch((thrown: unknown) => thrown);
     return { error, warnings };
   }
 

@@ -8,7 +8,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
-import { artefactsFor } from '../../../src/artifacts/catalogue.ts';
+import { artifactsFor } from '../../../src/artifacts/catalog.ts';
 import { digestKey, digests } from '../../../src/artifacts/release/digests.ts';
 import { getText, unreachable } from '../../../src/artifacts/release/http.ts';
 import { publishedAt } from '../../../src/artifacts/release/layout.ts';
@@ -16,7 +16,7 @@ import { releaseSource, type ReleaseOptions } from '../../../src/artifacts/relea
 import { autoSource, sourceFor } from '../../../src/artifacts/sources.ts';
 import { createStore, type Store } from '../../../src/artifacts/store.ts';
 import type { ArtifactProgress } from '../../../src/artifacts/source.ts';
-import type { Artefact } from '../../../src/artifacts/types.ts';
+import type { Artifact } from '../../../src/artifacts/types.ts';
 import { sha256Of } from '../../../src/base/digest.ts';
 import { closeServer, releaseServer, type ReleaseServer } from './release-server.ts';
 import { scratch, textSource, tool } from './fixture.ts';
@@ -34,12 +34,12 @@ afterEach(async () => {
   await remove();
 });
 
-const amd64 = artefactsFor({ kubernetesVersion: '1.36.3', arch: 'amd64' });
-const named = (name: string) => amd64.find((artefact) => artefact.name === name)!;
+const amd64 = artifactsFor({ kubernetesVersion: '1.36.3', arch: 'amd64' });
+const named = (name: string) => amd64.find((artifact) => artifact.name === name)!;
 const kubelet = named('kubelet');
 const kubeletPath = 'dl.k8s.io/release/v1.36.3/bin/linux/amd64/kubelet';
 
-/** As if the catalogue had no digest of anything: what the server has is made up. */
+/** As if the catalog had no digest of anything: what the server has is made up. */
 function storeOf(options: ReleaseOptions = {}): Store {
   return createStore({
     cacheDirectory: join(directory, 'cache'),
@@ -48,11 +48,11 @@ function storeOf(options: ReleaseOptions = {}): Store {
 }
 
 /** Serves a download of the release sites, with its checksum in the form that the site has. */
-async function publish(name: string, artefact: Artefact = named(name)): Promise<Record<string, Buffer>> {
-  const place = publishedAt(artefact);
+async function publish(name: string, artifact: Artifact = named(name)): Promise<Record<string, Buffer>> {
+  const place = publishedAt(artifact);
   if (place.kind !== 'download') throw new Error('not a download');
-  const files = Object.fromEntries(artefact.files.map((file) => [file, randomBytes(200_000)]));
-  let bytes = files[artefact.files[0]!]!;
+  const files = Object.fromEntries(artifact.files.map((file) => [file, randomBytes(200_000)]));
+  let bytes = files[artifact.files[0]!]!;
   if (place.members) {
     const root = join(directory, `release-${name}`);
     for (const [file, member] of Object.entries(place.members)) {
@@ -203,7 +203,7 @@ describe('releases', () => {
   });
 });
 
-describe('what the catalogue has a digest of', () => {
+describe('what the catalog has a digest of', () => {
   test('needs no word of the site, and nothing is said of it', async () => {
     const files = await publish('kubelet');
     server.files.delete(`${kubeletPath}.sha256`);
@@ -249,7 +249,7 @@ describe('what only the lock has a digest of', () => {
     server.intercept = (request, response) => request.url!.startsWith('/api.github.com/') && Boolean(response.writeHead(403).end());
     const events: ArtifactProgress[] = [];
     expect(await withLock('second').resolve([flanneld, named('etcd')], { onProgress: (event) => events.push(event) })).toEqual(locked);
-    expect(events.findLast(({ artefact }) => artefact === flanneld)).toMatchObject({ state: 'finished', detail: undefined });
+    expect(events.findLast(({ artifact }) => artifact === flanneld)).toMatchObject({ state: 'finished', detail: undefined });
   });
 
   test('is refused with other bytes, until it is locked anew', async () => {
@@ -455,7 +455,7 @@ describe('an image of a registry', () => {
     await expect(storeOf().resolve([coredns])).rejects.toMatchObject({ code: 'ARTIFACT_CHECKSUM_MISMATCH' });
   });
 
-  test('is refused when its manifest is not that of the catalogue', async () => {
+  test('is refused when its manifest is not that of the catalog', async () => {
     const key = digestKey(coredns);
     await expect(storeOf({ digests }).resolve([coredns])).rejects.toMatchObject({
       code: 'ARTIFACT_CHECKSUM_MISMATCH',
@@ -532,10 +532,10 @@ describe('a proxy from the environment', () => {
   });
 });
 
-describe('an artefact with a source of its own', () => {
+describe('an artifact with a source of its own', () => {
   test('comes from there, and all others do not', async () => {
-    // Of these versions the catalogue knows nothing.
-    const [one, two] = ['kubelet', 'runc'].map((name) => ({ ...named(name), version: '0.0.1' })) as [Artefact, Artefact];
+    // Of these versions the catalog knows nothing.
+    const [one, two] = ['kubelet', 'runc'].map((name) => ({ ...named(name), version: '0.0.1' })) as [Artifact, Artifact];
     await publish('kubelet', one);
     await publish('runc', two);
     const other = await releaseServer(Object.fromEntries(server.files));

@@ -142,7 +142,7 @@ describe('the store', () => {
     expect(await readdir(join(directory, 'cache'))).not.toContain('fetching.lock');
   });
 
-  test('keeps what was complete when a later artefact fails', async () => {
+  test('keeps what was complete when a later artifact fails', async () => {
     const other = { ...tool, name: 'other', files: ['other'] };
     const fetch = source.fetch.bind(source);
     source.fetch = async (wanted, options) => {

@@ -2,15 +2,15 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { writeBundle } from '../../../src/artifacts/bundle.ts';
-import { artefactsFor } from '../../../src/artifacts/catalogue.ts';
+import { artifactsFor } from '../../../src/artifacts/catalog.ts';
 import { createStore } from '../../../src/artifacts/store.ts';
 import { main } from '../../../src/cli/main.ts';
-import { ARTEFACT_NAMES } from '../../../src/config/artefact-names.ts';
+import { ARTIFACT_NAMES } from '../../../src/config/artifact-names.ts';
 import { fakeIo } from '../../unit/init/io.ts';
 import { scratch, textSource } from '../artifacts/fixture.ts';
 
-/** What a cluster has that asks for neither backups nor metrics-server. */
-const NEEDED = ARTEFACT_NAMES.length - 2;
+/** What a cluster has that asks for no backups, metrics-server or charts. */
+const NEEDED = ARTIFACT_NAMES.length - 3;
 
 let directory: string;
 let remove: () => Promise<void>;
@@ -33,7 +33,7 @@ spec:
 `,
   );
   const store = createStore({ cacheDirectory: join(directory, 'office'), source: textSource({ kubelet: 'kubelet '.repeat(500_000) }) });
-  const locked = await store.resolve(artefactsFor({ kubernetesVersion: '1.36.3', arch: 'amd64' }));
+  const locked = await store.resolve(artifactsFor({ kubernetesVersion: '1.36.3', arch: 'amd64' }));
   await writeBundle({ parts: locked.map((entry) => ({ store, locked: entry })), path: bundle });
 });
 afterEach(() => remove());
@@ -85,7 +85,7 @@ describe('slipway artifacts', () => {
   test('locks the packages of a bundle too', async () => {
     const store = createStore({ cacheDirectory: join(directory, 'office'), source: textSource({}) });
     const locked = await store.resolve([
-      ...artefactsFor({ kubernetesVersion: '1.36.3', arch: 'amd64' }),
+      ...artifactsFor({ kubernetesVersion: '1.36.3', arch: 'amd64' }),
       { name: 'packages-debian-12', version: '2.6.12-0a1b2c3d', arch: 'amd64', files: ['haproxy.deb'] },
     ]);
     await writeBundle({ parts: locked.map((entry) => ({ store, locked: entry })), path: bundle });
@@ -170,7 +170,7 @@ describe('slipway bundle verify', () => {
   test('lists what is there', async () => {
     const { code, out } = await slipway('bundle', 'verify', bundle);
     expect([code, out]).toEqual([0, expect.stringMatching(/^etcd +3\.6\.18 +amd64 +3 +[0-9a-f]{12}$/m)]);
-    expect(out).toContain(`${ARTEFACT_NAMES.length} artifacts for amd64, no packages, `);
+    expect(out).toContain(`${ARTIFACT_NAMES.length} artifacts for amd64, no packages, `);
     expect(out).toContain('all checksums match.');
   });
 

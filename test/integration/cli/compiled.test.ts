@@ -24,7 +24,7 @@ test('nothing that the build has compiled is compiled again, be it loaded before
   expect(stderr).toEqual(chunks.map(() => 'taken'));
 });
 
-test('apply calls its hosts without having loaded what only fetching artefacts needs', async () => {
+test('apply calls its hosts without having loaded what only fetching artifacts needs', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'slipway-loading-'));
   const file = join(directory, 'cluster.yaml');
   const host = '{ address: 127.0.0.1, privateAddress: 10.0.0.11, roles: [control-plane, worker], ssh: { hostKeys: off } }';

@@ -2,10 +2,10 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { bundleSource, writeBundle } from '../../../src/artifacts/bundle.ts';
-import { artefactsFor } from '../../../src/artifacts/catalogue.ts';
-import { ownArchitecture } from '../../../src/artifacts/help.ts';
+import { artifactsFor } from '../../../src/artifacts/catalog.ts';
+import { localArchitecture } from '../../../src/artifacts/help.ts';
 import { createStore, type Store } from '../../../src/artifacts/store.ts';
-import type { Artefact } from '../../../src/artifacts/types.ts';
+import type { Artifact } from '../../../src/artifacts/types.ts';
 import { errorText } from '../../../src/cli/result/error-text.ts';
 import { checkFlags, fetchAndCheckFlags, type FlagsQuestion } from '../../../src/verbs/check-flags.ts';
 import { main } from '../../../src/cli/main.ts';
@@ -23,8 +23,8 @@ ${help}
 END
 `;
 
-const arch = ownArchitecture()!;
-const artifact = (name: string): Artefact => artefactsFor({ kubernetesVersion: '1.37.4', arch }).find((one) => one.name === name)!;
+const arch = localArchitecture()!;
+const artifact = (name: string): Artifact => artifactsFor({ kubernetesVersion: '1.37.4', arch }).find((one) => one.name === name)!;
 
 let directory: string;
 let remove: () => Promise<void>;

@@ -7,7 +7,7 @@ import { execa } from 'execa';
 import { parse } from 'yaml';
 import { quote } from '../../../src/base/quote.ts';
 import { main } from '../../../src/cli/main.ts';
-import { givenAuthority } from '../../../src/pki/given.ts';
+import { readImportedCa } from '../../../src/pki/imported-ca.ts';
 import { openState, stateDirectory } from '../../../src/pki/state.ts';
 import { company } from '../../helpers/company.ts';
 import { fakeIo } from '../../unit/init/io.ts';
@@ -21,7 +21,7 @@ beforeEach(async () => {
   env = { HOME: directory, XDG_STATE_HOME: directory, XDG_CACHE_HOME: directory };
   await writeFile(file, 'metadata: { name: prod }\nspec: { hosts: [{ address: 10.0.0.11, roles: [control-plane] }] }\n');
   const state = await openState(stateDirectory(file, 'prod'), { cluster: 'prod' });
-  await state.createAuthority('kubernetes');
+  await state.createCa('kubernetes');
   await state.close();
 });
 afterEach(() => rm(directory, { recursive: true }));
@@ -108,7 +108,7 @@ test('a file that is no kubeconfig stays as it is, and names and times that cann
 test('where the authority has its key elsewhere, the request is written with the others, and the kubeconfig made of what comes back', async () => {
   const acme = await company(directory);
   const state = await openState(stateDirectory(file, 'prod'), { cluster: 'prod' });
-  await state.useAuthority('kubernetes', await givenAuthority('kubernetes', { certificate: acme.root.certificate }, Date.now()));
+  await state.installCa('kubernetes', await readImportedCa('kubernetes', { certificate: acme.root.certificate }, Date.now()));
   await state.close();
   expect(await kubeconfig()).toMatchObject({ code: 5, err: expect.stringMatching(/operator\/admin.*\n.*certs requests/) });
   const [request] = (await (await openState(state.directory, { cluster: 'prod' })).openRequests()).values();

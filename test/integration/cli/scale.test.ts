@@ -13,5 +13,6 @@ test('the scripted hosts of bench:scale can be installed, and then need one roun
   const roundTrips = Object.fromEntries(rows.map(([, run, count]) => [run, Number(count)]));
   expect(Object.keys(roundTrips)).toEqual(runs);
   // A reset reads, locks, gives back and reads again: hosts that seem to have nothing of ours would only be read.
-  expect(roundTrips).toMatchObject({ again: 5, reset: 20 });
+  // A second apply reads each host once, then the add-ons' inventories and objects.
+  expect(roundTrips).toMatchObject({ again: 7, reset: 20 });
 }, 180_000);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
-import { checkEveryByte } from '../../../src/artifacts/bundle-file.ts';
+import { verifyBundleFile } from '../../../src/artifacts/bundle-file.ts';
 import { bundleSource } from '../../../src/artifacts/bundle.ts';
 import { formatLock, readLock } from '../../../src/artifacts/lock-file.ts';
 import { createStore } from '../../../src/artifacts/store.ts';
@@ -15,7 +15,7 @@ import { loadCluster } from '../../../src/config/load.ts';
 import { inspectScript, parseState, VAR } from '../../../src/engine/state.ts';
 import { parseFacts } from '../../../src/facts/parse.ts';
 import { factsScript } from '../../../src/facts/script.ts';
-import { OURS_PROBE } from '../../../src/phases/reset/scripts.ts';
+import { INSTALLED_PROBE } from '../../../src/phases/reset/scripts.ts';
 import { openAnyState } from '../../../src/verbs/open/state.ts';
 
 const scratch = await mkdtemp(join(tmpdir(), 'slipway-formats-'));
@@ -50,7 +50,7 @@ describe.each([
   test('the bundle gives every file of that lock', async () => {
     const [path, lockPath] = [fixture(commit, 'cluster.bundle'), fixture(commit, 'cluster.lock')];
     const { artifacts } = await readLock(lockPath);
-    expect((await checkEveryByte(path)).artifacts).toEqual(artifacts);
+    expect((await verifyBundleFile(path)).artifacts).toEqual(artifacts);
     const cacheDirectory = join(scratch, `${commit}-cache`);
     await mkdir(cacheDirectory, { mode: 0o700 });
     const store = createStore({ cacheDirectory, source: bundleSource(path), lockPath, lockedOnly: true });
@@ -68,7 +68,7 @@ describe.each([
       cluster: 'fixture',
       ...state.inventory(),
     });
-    expect(await state.authorityKey('kubernetes')).toContain('PRIVATE KEY');
+    expect(await state.caKey('kubernetes')).toContain('PRIVATE KEY');
     expect(await state.secretBytes('encryption-key')).not.toHaveLength(0);
   });
 
@@ -81,7 +81,7 @@ describe.each([
     const facts = parseFacts(await onHost(factsScript({ peers: [] })), Date.now(), 'cp-1');
     expect(facts).toMatchObject({ recordsVersion: 1, cluster: { name: 'fixture', host: 'cp-1' } });
     const nothing = { roots: [], directories: [], units: [], users: [], sysctls: [], questions: {} };
-    const state = parseState(await onHost(inspectScript({ ...nothing, probes: { ours: OURS_PROBE.script } })), []);
+    const state = parseState(await onHost(inspectScript({ ...nothing, probes: { ours: INSTALLED_PROBE.script } })), []);
     expect(state.probes['ours']).toContain(`path ${VAR}/owned`);
     expect(state.recorded).toHaveProperty(['cp-1/etcd/unit']);
   });

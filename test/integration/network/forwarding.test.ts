@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { makePlan } from '../../../src/engine/plan.ts';
-import { LET_IN, NODE_NETWORKS, OPENED_PORTS } from '../../../src/components/forwarding.ts';
+import { APPLY_FIREWALL_RULES, NODE_NETWORKS, OPENED_PORTS } from '../../../src/components/forwarding.ts';
 import { forwarding } from '../../../src/phases/forwarding.ts';
 import { contextOf, only } from '../../unit/phases/context.ts';
 
@@ -81,7 +81,9 @@ async function apply(network: string, { before = 0, mode = '', spec = '' }: Appl
     return action?.kind === 'file' && 'text' in action.content ? action.content.text : '';
   };
   await writeFile(join(directory, 'nodes'), textOf(NODE_NETWORKS));
-  const script = textOf(LET_IN).replace(OPENED_PORTS, join(directory, 'ports')).replace(NODE_NETWORKS, join(directory, 'nodes'));
+  const script = textOf(APPLY_FIREWALL_RULES)
+    .replace(OPENED_PORTS, join(directory, 'ports'))
+    .replace(NODE_NETWORKS, join(directory, 'nodes'));
   await writeFile(join(directory, 'apply'), script);
   await inside(
     'node',

@@ -9,15 +9,16 @@ import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { measureNetwork } from '../../../src/checks/network/measure.ts';
 import type { Measured, Need } from '../../../src/checks/network/measured.ts';
-import { stationScript } from '../../../src/checks/network/station.ts';
+import { probeAgentScript } from '../../../src/checks/network/probe-agent.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
 import type { Facts } from '../../../src/facts/facts.ts';
+import { providers } from '../../../src/providers/index.ts';
 import { connectionLost } from '../../../src/remote/errors.ts';
 import { openSession } from '../../../src/remote/session.ts';
 import type { Runner, RunResult } from '../../../src/remote/runner.ts';
 import { freePort } from '../../helpers/sshd.ts';
 import { clusterOf, healthy } from '../../unit/preflight/hosts.ts';
-import { normalise } from '../../../src/phases/context/normalise.ts';
+import { normalize } from '../../../src/phases/context/normalize.ts';
 
 /** This machine as three hosts, each with an address of its own on the loopback. */
 const addresses = { 'cp-1': '127.0.0.11', 'w-1': '127.0.0.21', 'w-2': '127.0.0.22' } as const;
@@ -103,8 +104,9 @@ async function measure({ tools = {}, facts = {}, needs = everything(), ...others
     hosts: written.hosts.map((host) => ({ ...host, privateAddress: addresses[host.name as Name] })),
   };
   const gathered = Object.fromEntries(names.map((name) => [name, { ...healthy(name, addresses[name]), ...facts[name] }]));
-  const settled = normalise(cluster, gathered);
+  const settled = normalize(cluster, gathered);
   const measured = await measureNetwork(needs, {
+    providers,
     cluster: settled.cluster,
     facts: settled.facts,
     runner: async (host) => localRunner(host, paths[tools[host as Name] ?? 'perl']!),
@@ -200,21 +202,21 @@ test.each(['perl', 'python3'])(
   '%s sends the datagrams for 300 hosts over a link that is slower than itself',
   async (tool) => {
     const slowly = 'ip link set lo up && tc qdisc add dev lo root tbf rate 20mbit burst 20k limit 1500k && PATH=$1 exec /bin/sh -c "$2"';
-    const station = spawn('unshare', [
+    const agent = spawn('unshare', [
       '--net',
       'sh',
       '-c',
       slowly,
       'sh',
       paths[tool]!,
-      stationScript({ address: '127.0.0.1', token: 'a' }),
+      probeAgentScript({ address: '127.0.0.1', token: 'a' }),
     ]);
     const datagrams = Array.from({ length: 600 }, (_, id) => `udp ${id} 127.0.0.1 9000 ${id % 2 === 0 ? 100 : 1500}\n`);
-    station.stdin.write(`listen udp 9000\n${datagrams.join('')}go\n`);
+    agent.stdin.write(`listen udp 9000\n${datagrams.join('')}go\n`);
     let arrived = 0;
     // Where some are lost, it ends by itself.
-    for await (const line of createInterface(station.stdout))
-      if (line.startsWith('got ') && ++arrived === datagrams.length) station.stdin.end();
+    for await (const line of createInterface(agent.stdout))
+      if (line.startsWith('got ') && ++arrived === datagrams.length) agent.stdin.end();
     expect(arrived).toBe(datagrams.length);
   },
   60_000,

@@ -3,6 +3,7 @@ import { execa } from 'execa';
 import { sysctl } from '../../../src/engine/actions/sysctl.ts';
 import { VAR } from '../../../src/engine/state.ts';
 import { restoreSystem, undoNetwork } from '../../../src/phases/reset/scripts.ts';
+import { contextOf } from '../../unit/phases/context.ts';
 
 /** Runs where the network, the record, our files and what systemd is told are nobody else's. */
 async function onHost(script: string): Promise<string> {
@@ -24,7 +25,7 @@ cat ip_forward conf/all/accept_redirects`);
 });
 
 test('a host forwards no more when the rules are gone that kept it to pods', async () => {
-  expect(await onHost(`${forward}\n${undoNetwork}\ncat ip_forward`)).toBe('0');
+  expect(await onHost(`${forward}\n${undoNetwork(contextOf())}\ncat ip_forward`)).toBe('0');
 });
 
 test.each([
@@ -32,16 +33,16 @@ test.each([
   ['zz-slipway.conf', '0'],
 ])('where %s switches forwarding on, it is %s afterwards', async (file, value) => {
   const written = `mount -t tmpfs tmpfs /etc/sysctl.d; echo 'net.ipv4.ip_forward = 1' >/etc/sysctl.d/${file}`;
-  expect(await onHost(`${written}\n${forward}\n${undoNetwork}\ncat ip_forward`)).toBe(value);
+  expect(await onHost(`${written}\n${forward}\n${undoNetwork(contextOf())}\ncat ip_forward`)).toBe(value);
 });
 
 test('the route is gone that keeps packets of pods from leaving in the clear', async () => {
   const guarded = `ip link set lo up; ip route add blackhole 10.244.0.0/16 metric 4096 proto kernel
 mkdir /run/flannel; echo FLANNEL_NETWORK=10.244.0.0/16 >/run/flannel/subnet.env`;
-  expect(await onHost(`${guarded}\n${undoNetwork}\nip route`)).toBe('');
+  expect(await onHost(`${guarded}\n${undoNetwork(contextOf())}\nip route`)).toBe('');
 });
 
 test('the policy that docker had set is back', async () => {
-  const said = await onHost(`echo '-P FORWARD DROP' >${VAR}/before/docker-policy\n${undoNetwork}\niptables -w -S FORWARD`);
+  const said = await onHost(`echo '-P FORWARD DROP' >${VAR}/before/docker-policy\n${undoNetwork(contextOf())}\niptables -w -S FORWARD`);
   expect(said).toBe('-P FORWARD DROP');
 });

@@ -23,7 +23,7 @@ beforeAll(async () => {
   plain = join(parent, 'plain', 'prod.state');
   await mkdir(join(parent, 'plain'));
   contents = await using(await openState(plain, { cluster: 'prod' }), async (state) => {
-    await state.createAuthority('kubernetes');
+    await state.createCa('kubernetes');
     await state.createSecret('encryption-key');
     return state.files();
   });

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { certificatesIn, givenAuthority, type GivenFiles } from '../../../src/pki/given.ts';
+import { certificatesIn, readImportedCa, type ImportedCaFiles } from '../../../src/pki/imported-ca.ts';
 import { openState, type State } from '../../../src/pki/state.ts';
-import type { Authority } from '../../../src/pki/types.ts';
+import type { CaName } from '../../../src/pki/types.ts';
 import { company, type Company, type Made } from '../../helpers/company.ts';
 import { spec } from '../../unit/pki/specs.ts';
 
@@ -32,9 +32,9 @@ async function newState(): Promise<State> {
   return state;
 }
 
-const filesOf = ({ certificate, key }: Made): GivenFiles => ({ certificate, key, chain: acme.root.certificate });
-const use = async (state: State, name: Authority, files: GivenFiles): Promise<void> =>
-  state.useAuthority(name, await givenAuthority(name, files, Date.now()));
+const filesOf = ({ certificate, key }: Made): ImportedCaFiles => ({ certificate, key, chain: acme.root.certificate });
+const use = async (state: State, name: CaName, files: ImportedCaFiles): Promise<void> =>
+  state.installCa(name, await readImportedCa(name, files, Date.now()));
 const advance = (state: State): Promise<void> => state.advance(new Set(['kubernetes']), new Map());
 
 /** As a program with OpenSSL does that trusts these certificates, and is shown the others. */
@@ -58,7 +58,7 @@ describe('an authority of a company', () => {
     const state = await newState();
     await use(state, 'kubernetes', filesOf(await acme.authority('Acme Clusters', { key })));
     const { certificatePem } = await state.issue('cp-1', spec());
-    const trusted = await state.authorityCertificate('kubernetes');
+    const trusted = await state.caCertificate('kubernetes');
     expect(certificatesIn(trusted)).toHaveLength(1);
     expect(await accepts(trusted, certificatePem)).toBe(true);
     expect(await accepts(acme.root.certificate, certificatePem)).toBe(true);
@@ -70,13 +70,13 @@ describe('an authority of a company', () => {
 
   test('takes the place of another one while both are accepted, and makes place again', async () => {
     const state = await newState();
-    await state.createAuthority('kubernetes');
-    const first = await state.authorityCertificate('kubernetes');
+    await state.createCa('kubernetes');
+    const first = await state.caCertificate('kubernetes');
     const old = (await state.issue('cp-1', spec())).certificatePem;
     await use(state, 'kubernetes', filesOf(await acme.authority('Acme Clusters')));
-    expect(await state.authorityCertificate('kubernetes')).toBe(first);
+    expect(await state.caCertificate('kubernetes')).toBe(first);
     await advance(state);
-    const both = await state.authorityCertificate('kubernetes');
+    const both = await state.caCertificate('kubernetes');
     await advance(state);
     const leaf = (await state.issue('cp-1', spec())).certificatePem;
     expect(state.inventory().authorities.kubernetes!.ca!.name).toBe('Acme Clusters');
@@ -85,7 +85,7 @@ describe('an authority of a company', () => {
     expect(await accepts(both, old)).toBe(true);
     await advance(state);
     await advance(state);
-    const given = await state.authorityCertificate('kubernetes');
+    const given = await state.caCertificate('kubernetes');
     expect([await accepts(given, leaf), await accepts(given, old)]).toEqual([true, false]);
 
     await advance(state);
@@ -103,7 +103,7 @@ describe('an authority of a company', () => {
     await use(state, 'kubernetes', filesOf(await acme.authority('Right')));
     expect(state.inventory().authorities.kubernetes!.ca!.name).toBe('Right');
     expect(await readdir(join(state.directory, 'authorities'))).toHaveLength(3);
-    expect(await accepts(await state.authorityCertificate('kubernetes'), (await state.issue('cp-1', spec())).certificatePem)).toBe(true);
+    expect(await accepts(await state.caCertificate('kubernetes'), (await state.issue('cp-1', spec())).certificatePem)).toBe(true);
   });
 
   test('signs for one authority of the cluster only', async () => {
@@ -115,8 +115,8 @@ describe('an authority of a company', () => {
 
   test('is refused when it could not do it, with the reason', async () => {
     const good = await acme.authority('Good');
-    const unfit = async (files: Partial<GivenFiles>, name: Authority = 'kubernetes'): Promise<string> =>
-      givenAuthority(name, { ...filesOf(good), ...files }, Date.now()).then(
+    const unfit = async (files: Partial<ImportedCaFiles>, name: CaName = 'kubernetes'): Promise<string> =>
+      readImportedCa(name, { ...filesOf(good), ...files }, Date.now()).then(
         () => 'accepted',
         (error: { code: string; message: string }) =>
           `${error.code} ${error.message.replace(/.*cannot use this certificate as the \S+ CA: /, '')}`,
@@ -134,7 +134,7 @@ describe('an authority of a company', () => {
       damaged: await unfit({ key: 'none' }),
       small: await unfit(filesOf(await acme.authority('Small', { key: ['-algorithm', 'RSA', '-pkeyopt', 'rsa_keygen_bits:1024'] }))),
       strange: await unfit(filesOf(await acme.authority('Strange', { key: ['-algorithm', 'ED25519'] }))),
-      ended: await givenAuthority('etcd', filesOf(good), Date.now() + 2000 * 86_400_000).catch(
+      ended: await readImportedCa('etcd', filesOf(good), Date.now() + 2000 * 86_400_000).catch(
         (error: Error) => /expired/.exec(error.message)?.[0],
       ),
       chain: await unfit(filesOf(await acme.authority('Deep', { under: await acme.authority('Middle') }))),

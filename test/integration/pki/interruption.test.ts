@@ -43,7 +43,7 @@ async function runAgain(): Promise<{ left: Inventory; now: Inventory }> {
   const state = await openState(directory, { cluster: 'prod' });
   const left = state.inventory();
   try {
-    await state.createAuthority('etcd');
+    await state.createCa('etcd');
     await state.createSecret('encryption-key');
     await state.issue('cp-1', spec({ name: 'etcd-peer', authority: 'etcd' }));
   } finally {

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import type { IssuedPair } from '../../../src/pki/issue.ts';
 import { openState, type State } from '../../../src/pki/state.ts';
-import { authorities, type Authority } from '../../../src/pki/types.ts';
+import { authorities, type CaName } from '../../../src/pki/types.ts';
 import { spec } from '../../unit/pki/specs.ts';
 
 const run = promisify(execFile);
@@ -19,8 +19,8 @@ beforeAll(async () => {
   parent = await mkdtemp(join(tmpdir(), 'slipway-openssl-'));
   state = await openState(join(parent, 'prod.state'), { cluster: 'prod' });
   for (const authority of authorities) {
-    await state.createAuthority(authority);
-    await writeFile(join(parent, `${authority}.ca.crt`), await state.authorityCertificate(authority));
+    await state.createCa(authority);
+    await writeFile(join(parent, `${authority}.ca.crt`), await state.caCertificate(authority));
     for (const usage of ['server', 'client'] as const) {
       const pair = await state.issue(
         'cp-1',
@@ -37,7 +37,7 @@ afterAll(async () => {
   await rm(parent, { recursive: true });
 });
 
-function verify(authority: Authority, leaf: string, ...more: string[]): Promise<{ stdout: string }> {
+function verify(authority: CaName, leaf: string, ...more: string[]): Promise<{ stdout: string }> {
   return run('openssl', ['verify', '-x509_strict', ...more, '-CAfile', join(parent, `${authority}.ca.crt`), join(parent, `${leaf}.crt`)]);
 }
 
@@ -60,15 +60,15 @@ describe('openssl, strict about RFC 5280,', () => {
       await writeFile(join(directory, name), text);
       return join(directory, name);
     };
-    await next.createAuthority('kubernetes');
-    const before = await file('before.crt', await next.authorityCertificate('kubernetes'));
+    await next.createCa('kubernetes');
+    const before = await file('before.crt', await next.caCertificate('kubernetes'));
     const old = await file('old.crt', (await next.issue('cp-1', spec())).certificatePem);
     await advance();
-    const both = await file('both.crt', await next.authorityCertificate('kubernetes'));
+    const both = await file('both.crt', await next.caCertificate('kubernetes'));
     await advance();
     const leaf = await file('leaf.crt', (await next.issue('cp-1', spec())).certificatePem);
     await advance();
-    const after = await file('after.crt', await next.authorityCertificate('kubernetes'));
+    const after = await file('after.crt', await next.caCertificate('kubernetes'));
     await next.close();
     const accepts = (authority: string, certificate: string): Promise<unknown> =>
       run('openssl', ['verify', '-x509_strict', '-CAfile', authority, '-untrusted', certificate, certificate]);
@@ -113,7 +113,7 @@ describe('openssl, strict about RFC 5280,', () => {
 describe('a TLS connection with certificates on both sides', () => {
   async function handshake(clientOf: string): Promise<string> {
     const server = leaves.get('etcd-server')!;
-    const trusted = await state.authorityCertificate('etcd');
+    const trusted = await state.caCertificate('etcd');
     const listener = createServer({
       cert: server.certificatePem,
       key: server.keyPem,

@@ -38,7 +38,7 @@ const { openState } = await import(join(rooms, 'pki/state.js'));
 const modes = {
   async fill() {
     const state = await openState(directory, { cluster: 'prod' });
-    await state.createAuthority('etcd');
+    await state.createCa('etcd');
     await state.createSecret('encryption-key');
     await state.issue('cp-1', {
       name: 'etcd-peer',

@@ -30,7 +30,7 @@ beforeEach(async () => {
 afterEach(() => rm(directory, { recursive: true }));
 
 /** A person who knows the password; the answer to host keys is given. */
-function person(accept: boolean): Prompts & { questions: HostKeyQuestion[] } {
+function prompter(accept: boolean): Prompts & { questions: HostKeyQuestion[] } {
   const questions: HostKeyQuestion[] = [];
   return {
     questions,
@@ -73,21 +73,21 @@ async function refusal(target: Target, options: ConnectOptions = {}): Promise<Sl
 
 describe('a known key', () => {
   test('is accepted without a question', async () => {
-    const prompts = person(false);
+    const prompts = prompter(false);
     await works(server.target(), { prompts });
     expect(prompts.questions).toEqual([]);
   });
 
   test.each(['ed25519', 'ecdsa'])('of type %s alone is the one that the server is asked for', async (type) => {
     const file = await knownHosts(server.hostKeyLines[type]!);
-    await works(server.target({ knownHosts: [file] }), { prompts: person(false) });
+    await works(server.target({ knownHosts: [file] }), { prompts: prompter(false) });
   });
 });
 
 describe.each<Target['hostKeys']>(['strict', 'accept-new'])('a changed key (%s)', (hostKeys) => {
   test('is refused before any password is sent, and the error says where it stands and how to remove it', async () => {
     const file = await knownHosts(`# first line\n${wrongLine('ed25519')}`);
-    const prompts = person(true);
+    const prompts = prompter(true);
     const error = await refusal(server.target({ hostKeys, knownHosts: [file] }), { prompts });
     expect(error).toMatchObject({ code: 'HOST_KEY_CHANGED', category: 'unreachable', where: { host: 'host-1', file, line: 2 } });
     expect(error.hint).toContain(`ssh-keygen -R '[127.0.0.1]:${server.port}' -f ${file}`);
@@ -100,7 +100,7 @@ describe.each<Target['hostKeys']>(['strict', 'accept-new'])('a changed key (%s)'
     const file = await knownHosts(wrongLine('ecdsa'));
     const single = await startSshServer({ hostKeyTypes: ['ed25519'], methods: ['password'], password: 'hunter2' });
     await writeFile(file, wrongLine('ecdsa').replace(String(server.port), String(single.port)));
-    expect(await refusal(single.target({ hostKeys, knownHosts: [file] }), { prompts: person(true) })).toMatchObject({
+    expect(await refusal(single.target({ hostKeys, knownHosts: [file] }), { prompts: prompter(true) })).toMatchObject({
       code: 'HOST_KEY_CHANGED',
     });
     expect(single.credentials).toEqual([]);
@@ -119,14 +119,14 @@ describe('an unknown key', () => {
 
   test('is refused when the person says no, and nothing is recorded', async () => {
     const file = await knownHosts('');
-    expect(await refusal(server.target({ knownHosts: [file] }), { prompts: person(false) })).toMatchObject({ code: 'HOST_KEY_UNKNOWN' });
+    expect(await refusal(server.target({ knownHosts: [file] }), { prompts: prompter(false) })).toMatchObject({ code: 'HOST_KEY_UNKNOWN' });
     expect(await readFile(file, 'utf8')).toBe('');
     expect(server.credentials).toEqual([]);
   });
 
   test('is recorded when the person says yes, in a new file that is private', async () => {
     const file = join(directory, 'new', 'known_hosts');
-    const prompts = person(true);
+    const prompts = prompter(true);
     await works(server.target({ knownHosts: [file] }), { prompts });
     expect(prompts.questions).toMatchObject([{ host: 'host-1', address: `[127.0.0.1]:${server.port}`, type: 'ssh-ed25519' }]);
     expect(await readFile(file, 'utf8')).toBe(server.hostKeyLines['ed25519']);
@@ -138,13 +138,13 @@ describe('an unknown key', () => {
 
   test('is recorded on a line of its own although the last line has no end', async () => {
     const file = await knownHosts('# no line end');
-    await works(server.target({ hostKeys: 'accept-new', knownHosts: [file] }), { prompts: person(false) });
+    await works(server.target({ hostKeys: 'accept-new', knownHosts: [file] }), { prompts: prompter(false) });
     expect(await readFile(file, 'utf8')).toBe(`# no line end\n${server.hostKeyLines['ed25519']!}`);
   });
 
   test('is recorded by accept-new without a question', async () => {
     const file = join(directory, 'known_hosts');
-    const prompts = person(false);
+    const prompts = prompter(false);
     await works(server.target({ hostKeys: 'accept-new', knownHosts: [file] }), { prompts });
     expect(prompts.questions).toEqual([]);
     expect(await readFile(file, 'utf8')).toBe(server.hostKeyLines['ed25519']);
@@ -153,7 +153,7 @@ describe('an unknown key', () => {
   test('that cannot be recorded is refused', async () => {
     await writeFile(join(directory, 'file'), '');
     const target = server.target({ hostKeys: 'accept-new', knownHosts: [join(directory, 'file', 'known_hosts')] });
-    expect(await refusal(target, { prompts: person(true) })).toMatchObject({ code: 'HOST_KEY_NOT_RECORDED', category: 'usage' });
+    expect(await refusal(target, { prompts: prompter(true) })).toMatchObject({ code: 'HOST_KEY_NOT_RECORDED', category: 'usage' });
     expect(server.credentials).toEqual([]);
   });
 });
@@ -168,8 +168,8 @@ describe('a question that is open for longer than the server waits', () => {
     return answer;
   }
 
-  function slowPerson(accept: boolean): ReturnType<typeof person> {
-    const quick = person(accept);
+  function slowPerson(accept: boolean): ReturnType<typeof prompter> {
+    const quick = prompter(accept);
     return { ...quick, hostKey: (question) => quick.hostKey(question).then(late) };
   }
 
@@ -205,7 +205,7 @@ describe('a question that is open for longer than the server waits', () => {
       setTimeout(() => interruption.abort(), 500);
       return new Promise(() => {});
     };
-    const options = { prompts: { ...person(true), hostKey }, signal: interruption.signal };
+    const options = { prompts: { ...prompter(true), hostKey }, signal: interruption.signal };
     expect(await refusal(server.target({ knownHosts: [await knownHosts('')] }), options)).toMatchObject({ code: 'ABORTED' });
   });
 });
@@ -213,7 +213,7 @@ describe('a question that is open for longer than the server waits', () => {
 test('a revoked key is refused although another line knows it', async () => {
   const line = server.hostKeyLines['ed25519']!;
   const file = await knownHosts(`${line}@revoked ${line}`);
-  const error = await refusal(server.target({ knownHosts: [file], hostKeys: 'accept-new' }), { prompts: person(true) });
+  const error = await refusal(server.target({ knownHosts: [file], hostKeys: 'accept-new' }), { prompts: prompter(true) });
   expect(error).toMatchObject({ code: 'HOST_KEY_REVOKED', where: { file, line: 2 } });
   expect(server.credentials).toEqual([]);
 });
@@ -223,7 +223,7 @@ test('with hostKeys off any key is accepted for a login with a key, nothing is r
   const before = await readFile(file, 'utf8');
   const warnings: string[] = [];
   await works(other.target({ hostKeys: 'off', knownHosts: [file] }), {
-    prompts: person(false),
+    prompts: prompter(false),
     log: ({ level, message }) => void (level === 'warn' && warnings.push(message)),
   });
   expect(await readFile(file, 'utf8')).toBe(before);
@@ -255,7 +255,7 @@ describe('a host with a HostKeyAlias', () => {
   const asFirst = (line: string): string => line.replace(/^\S+/, 'first');
 
   test('is looked up by that alone, without its port', async () => {
-    await works(await aliased(wrongLine('ed25519') + asFirst(server.hostKeyLines['ecdsa']!)), { prompts: person(false) });
+    await works(await aliased(wrongLine('ed25519') + asFirst(server.hostKeyLines['ecdsa']!)), { prompts: prompter(false) });
     expect(await refusal(await aliased(server.hostKeyLines['ed25519']! + asFirst(wrongLine('ed25519'))))).toMatchObject({
       code: 'HOST_KEY_CHANGED',
       hint: expect.stringContaining('ssh-keygen -R first '),
@@ -263,7 +263,7 @@ describe('a host with a HostKeyAlias', () => {
   });
 
   test('is asked about and recorded by it', async () => {
-    const [target, prompts] = [await aliased(''), person(true)];
+    const [target, prompts] = [await aliased(''), prompter(true)];
     await works(target, { prompts });
     expect(prompts.questions).toMatchObject([{ address: 'first' }]);
     expect(await readFile(target.knownHosts[0]!, 'utf8')).toMatch(/^first ssh-ed25519 \S+\n$/);
@@ -274,6 +274,6 @@ describe('a host with a HostKeyAlias', () => {
     const { hint } = await refusal(target);
     await promisify(exec)(hint!.slice(hint!.indexOf('ssh-keyscan')));
     expect(await readFile(target.knownHosts[0]!, 'utf8')).toMatch(/^(first .*\n)+$/);
-    await works(target, { prompts: person(false) });
+    await works(target, { prompts: prompter(false) });
   });
 });

@@ -35,7 +35,7 @@ async function serverWith(options: SshServerOptions): Promise<SshServer> {
 
 type Question = Parameters<Prompts['secret']>[0];
 
-function person(answer: (question: Question) => string | undefined): Prompts & { questions: Question[] } {
+function prompter(answer: (question: Question) => string | undefined): Prompts & { questions: Question[] } {
   const questions: Question[] = [];
   return {
     questions,
@@ -85,7 +85,7 @@ describe('a key file', () => {
 
   test('that is encrypted is decrypted with a passphrase that is asked for once in a run', async () => {
     const path = await admittedKey('encrypted', 'ed25519', 'open sesame');
-    const prompts = person(() => 'open sesame');
+    const prompts = prompter(() => 'open sesame');
     await Promise.all([
       works(sshd.target({ identityFiles: [path] }), { prompts }),
       works(sshd.target({ identityFiles: [path] }), { prompts }),
@@ -103,7 +103,7 @@ describe('a key file', () => {
   test('that is encrypted the old way (PEM) logs in too', async () => {
     const path = await admittedKey('old', 'rsa');
     await exec('ssh-keygen', ['-q', '-p', '-m', 'PEM', '-N', 'open sesame', '-f', path]);
-    const prompts = person(() => 'open sesame');
+    const prompts = prompter(() => 'open sesame');
     await works(sshd.target({ identityFiles: [path] }), { prompts });
     await rm(`${path}.pub`);
     await works(sshd.target({ identityFiles: [path] }), { prompts });
@@ -112,7 +112,7 @@ describe('a key file', () => {
   test('that is encrypted but not accepted by the server is never asked about', async () => {
     const path = join(sshd.directory, 'stranger');
     await generateKey(path, 'ed25519', 'open sesame');
-    const prompts = person(() => 'open sesame');
+    const prompts = prompter(() => 'open sesame');
     expect(await refusal(sshd.target({ identityFiles: [path] }), { prompts })).toMatchObject({ code: 'AUTH_REFUSED' });
     expect(prompts.questions).toEqual([]);
   });
@@ -120,7 +120,7 @@ describe('a key file', () => {
   test('with a wrong passphrase, or nobody to ask for it, is named', async () => {
     const path = await admittedKey('locked', 'ed25519', 'open sesame');
     const target = sshd.target({ identityFiles: [path] });
-    expect(await refusal(target, { prompts: person(() => 'wrong') })).toMatchObject({
+    expect(await refusal(target, { prompts: prompter(() => 'wrong') })).toMatchObject({
       code: 'KEY_PASSPHRASE_WRONG',
       where: { file: path },
     });
@@ -130,12 +130,12 @@ describe('a key file', () => {
   test('is not decrypted anew for each host with a passphrase that is wrong', async () => {
     const target = sshd.target({ identityFiles: [await admittedKey('mistyped', 'ed25519', 'open sesame')] });
     const parse = jest.spyOn(ssh2.utils, 'parseKey');
-    const prompts = person(() => 'wrong');
+    const prompts = prompter(() => 'wrong');
     for (const name of 'abc') expect(await refusal({ ...target, name }, { prompts })).toMatchObject({ code: 'KEY_PASSPHRASE_WRONG' });
     const attempts = parse.mock.calls.filter(([, passphrase]) => passphrase === 'wrong').length;
     parse.mockRestore();
     expect(attempts).toBe(1);
-    await works(target, { prompts: person(() => 'open sesame') });
+    await works(target, { prompts: prompter(() => 'open sesame') });
   });
 
   test('that is missing or no key is an error in the configuration', async () => {
@@ -194,7 +194,7 @@ describe('a key file', () => {
     expect(error).toMatchObject({ code: 'AUTH_CERTIFICATE_UNSUPPORTED', evidence: `${path}-cert.pub` });
     const server = await serverWith({ methods: ['publickey', 'password'], password: 'hunter2' });
     for (const password of [undefined, 'wrong']) {
-      const other = await refusal(server.target({ identityFiles: [path] }), { prompts: person(() => password) });
+      const other = await refusal(server.target({ identityFiles: [path] }), { prompts: prompter(() => password) });
       expect(other).toMatchObject({ code: 'AUTH_REFUSED', evidence: `${path}-cert.pub is a certificate` });
     }
   });
@@ -229,7 +229,7 @@ describe('an agent', () => {
     const path = await admittedKey('agent_encrypted', 'ed25519');
     await add(path);
     await exec('ssh-keygen', ['-q', '-p', '-N', 'open sesame', '-f', path]);
-    await works(sshd.target({ identityFiles: [path], agent: false, agentSocket: socket }), { prompts: person(() => undefined) });
+    await works(sshd.target({ identityFiles: [path], agent: false, agentSocket: socket }), { prompts: prompter(() => undefined) });
   });
 
   test('signs for a public key file whose private part only it has', async () => {
@@ -286,7 +286,7 @@ describe('an agent', () => {
 describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (method) => {
   test('asks once in a run, and only after the key was refused', async () => {
     const server = await serverWith({ methods: [method], password: 'hunter2' });
-    const prompts = person(() => 'hunter2');
+    const prompts = prompter(() => 'hunter2');
     await works(server.target(), { prompts });
     await works(server.target(), { prompts });
     expect(prompts.questions).toEqual([{ kind: 'password', subject: 'admin@host-1', host: 'host-1' }]);
@@ -294,7 +294,7 @@ describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (meth
 
   test('with a wrong password is refused after one try', async () => {
     const server = await serverWith({ methods: ['password', 'keyboard-interactive'], password: 'hunter2' });
-    const error = await refusal(server.target(), { prompts: person(() => 'wrong') });
+    const error = await refusal(server.target(), { prompts: prompter(() => 'wrong') });
     expect(error).toMatchObject({ code: 'AUTH_REFUSED' });
     expect(error.message).toContain('the password was refused');
     expect(error.message).not.toContain('wrong');
@@ -309,7 +309,7 @@ describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (meth
 
   test('that is interrupted at its question is told as that, and no other host asks', async () => {
     const server = await serverWith({ methods: [method], password: 'hunter2' });
-    const prompts = person(() => {
+    const prompts = prompter(() => {
       throw new SlipwayError('nothing was changed', { code: 'ABORTED', category: 'aborted' });
     });
     const errors = await Promise.all(['a', 'b', 'c'].map((name) => refusal(server.target({ name }), { prompts })));
@@ -319,7 +319,7 @@ describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (meth
 
   test('with a password that no host accepts is tried on three of them', async () => {
     const server = await serverWith({ methods: [method], password: 'hunter2' });
-    const prompts = person(() => 'wrong');
+    const prompts = prompter(() => 'wrong');
     const errors = await Promise.all([...'abcdef'].map((name) => refusal(server.target({ name }), { prompts })));
     expect(server.credentials).toHaveLength(3);
     expect(errors.map(({ code }) => code)).toEqual(Array(6).fill('AUTH_REFUSED'));
@@ -331,7 +331,7 @@ describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (meth
       await serverWith({ methods: [method], password: 'other' }),
       await serverWith({ methods: [method], password: 'hunter2' }),
     ];
-    const prompts = person(() => 'hunter2');
+    const prompts = prompter(() => 'hunter2');
     await works(usual.target({ name: 'a' }), { prompts });
     await refusal(odd.target({ name: 'b' }), { prompts });
     expect((await refusal(odd.target({ name: 'b' }), { prompts })).message).toContain('it has refused it before');
@@ -344,7 +344,7 @@ describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (meth
       await serverWith({ methods: [method], password: 'other' }),
       await serverWith({ methods: [method], password: 'hunter2' }),
     ];
-    const prompts = person(() => 'hunter2');
+    const prompts = prompter(() => 'hunter2');
     for (const name of 'ab') await refusal(odd.target({ name }), { prompts });
     await Promise.all([...'cdef'].map((name) => works(usual.target({ name }), { prompts })));
     await refusal(odd.target({ name: 'g' }), { prompts });
@@ -353,7 +353,7 @@ describe.each(['password', 'keyboard-interactive'] as const)('a %s login', (meth
 
   test('follows the key where the server wants both', async () => {
     const server = await serverWith({ methods: ['publickey', method], all: true, password: 'hunter2' });
-    await works(server.target(), { prompts: person(() => 'hunter2') });
+    await works(server.target(), { prompts: prompter(() => 'hunter2') });
     expect(server.credentials).toEqual(['publickey ssh-ed25519', `${method} hunter2`]);
   });
 });
@@ -371,7 +371,7 @@ describe('several keys', () => {
       ['ed25519'],
     );
     try {
-      const prompts = person(() => undefined);
+      const prompts = prompter(() => undefined);
       const identityFiles = [strangers[0]!, strict.identityFile, ...strangers.slice(1)];
       const error = await refusal(strict.target({ identityFiles }), { prompts });
       expect(prompts.questions).toMatchObject([{ kind: 'password' }]);
@@ -393,7 +393,7 @@ describe('several keys', () => {
 
   test('of which the accepted one cannot sign make nobody type a password', async () => {
     const server = await serverWith({ methods: ['publickey', 'password'], password: 'hunter2' });
-    const prompts = person(() => 'hunter2');
+    const prompts = prompter(() => 'hunter2');
     const error = await refusal(server.target({ identityFiles: [...strangers, `${server.identityFile}.pub`] }), { prompts });
     expect([error.code, prompts.questions]).toEqual(['KEY_UNUSABLE', []]);
   });
@@ -404,7 +404,7 @@ describe('a login that asks for more than the password', () => {
 
   test('has a person answer the rest, anew each time', async () => {
     const server = await serverWith({ methods: ['keyboard-interactive'], questions: { 'Password: ': 'hunter2', [code]: '123456' } });
-    const prompts = person(({ kind }) => (kind === 'password' ? 'hunter2' : '123456'));
+    const prompts = prompter(({ kind }) => (kind === 'password' ? 'hunter2' : '123456'));
     await works(server.target(), { prompts });
     await works(server.target(), { prompts });
     const answer = { kind: 'answer', subject: `admin@host-1 ${code.trim()}`, host: 'host-1' };
@@ -416,7 +416,7 @@ describe('a login that asks for more than the password', () => {
       ...{ methods: ['password', 'keyboard-interactive'], all: true, password: 'hunter2' },
       questions: { 'Password: ': '123456' },
     });
-    await works(server.target(), { prompts: person(({ kind }) => (kind === 'password' ? 'hunter2' : '123456')) });
+    await works(server.target(), { prompts: prompter(({ kind }) => (kind === 'password' ? 'hunter2' : '123456')) });
   });
 
   test('is told nothing where the environment has only the password, and the refusal says what was asked', async () => {

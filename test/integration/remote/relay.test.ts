@@ -37,7 +37,7 @@ beforeEach(async () => {
   chmodSync(root, 0o755);
   hosts = Object.fromEntries(NAMES.map((name) => [name, shellHost(name, { root, run: 'this-run' })]));
   state = await openState(join(root, 'state'), { cluster: 'test' });
-  await state.createAuthority('kubelet-server');
+  await state.createCa('kubelet-server');
   mkdirSync(join(root, 'files'));
   writeFileSync(join(root, 'files/kubelet'), 'the kubelet\n'.repeat(100_000));
   archive = join(root, 'kubelet.tar.gz');
@@ -50,7 +50,7 @@ afterEach(async () => {
 
 const sharing = async (): Promise<Sharing> => ({
   isSlow: true,
-  authorityPem: await state.authorityCertificate('kubelet-server'),
+  caPem: await state.caCertificate('kubelet-server'),
   identity: async () => ({
     ...{ address: '127.0.0.1', from: [] },
     ...(await state.lend({

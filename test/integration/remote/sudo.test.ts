@@ -31,7 +31,7 @@ async function refusal(target: Target, options: ConnectOptions = {}): Promise<Sl
 
 type Question = Parameters<Prompts['secret']>[0];
 
-function person(password: string | undefined): Prompts & { questions: Question[] } {
+function prompter(password: string | undefined): Prompts & { questions: Question[] } {
   const questions: Question[] = [];
   return {
     questions,
@@ -72,7 +72,7 @@ describe('the sudo of this machine', () => {
   afterAll(() => host.stop());
 
   test('without a password runs scripts as root in a clean environment, and asks nobody', async () => {
-    const prompts = person(password);
+    const prompts = prompter(password);
     const runner = await login(host.target('free'), { prompts });
     const { stdout } = await runner.run('id -u; env | sort | grep -v -e ^PWD= -e ^SHLVL= -e ^_= -e ^OLDPWD=');
     expect(stdout.split('\n')).toEqual([
@@ -96,7 +96,7 @@ describe('the sudo of this machine', () => {
   });
 
   test.each(['paying', 'global', 'boxed'])('with a password (user %s) asks once, and runs scripts and payloads unchanged', async (user) => {
-    const prompts = person(password);
+    const prompts = prompter(password);
     const runner = await login(host.target(user), { prompts });
     expect(await runner.run('id -u; echo err >&2; exit 5')).toEqual({ code: 5, stdout: '0\n', stderr: 'err\n' });
     const payload = randomBytes(1_000_000);
@@ -108,7 +108,7 @@ describe('the sudo of this machine', () => {
   });
 
   test('that logs input and output may lose the end of a long output: that is an error, never a short result', async () => {
-    const runner = await login(host.target('logged'), { prompts: person(password) });
+    const runner = await login(host.target('logged'), { prompts: prompter(password) });
     expect((await runner.run('echo short')).stdout).toBe('short\n');
     for (let i = 0; i < 10; i++) {
       const length = await runner.run('yes 123456789012345678901234567890 | head -c 2000000').then(
@@ -124,12 +124,12 @@ describe('the sudo of this machine', () => {
     ['boxed', false],
     ['logged', true],
   ])('of the user %s is seen to record what it is sent: %s', async (user, records) => {
-    const runner = await login(host.target(user), { prompts: person(password) });
+    const runner = await login(host.target(user), { prompts: prompter(password) });
     expect(parseFacts((await runner.run(factsScript({ peers: [] }))).stdout, 0).sudoRecords).toBe(records);
   });
 
   test('holds a session and ends it', async () => {
-    const runner = await login(host.target('paying'), { prompts: person(password) });
+    const runner = await login(host.target('paying'), { prompts: prompter(password) });
     const lines: string[] = [];
     let got!: () => void;
     const answered = new Promise<void>((resolve) => (got = resolve));
@@ -147,19 +147,19 @@ describe('the sudo of this machine', () => {
   });
 
   test.each(['free', 'paying', 'boxed'])('ends a script that takes too long, with its children (user %s)', async (user) => {
-    const runner = await login(host.target(user), { prompts: person(password) });
+    const runner = await login(host.target(user), { prompts: prompter(password) });
     await expect(runner.run('sleep 7201 & sleep 7202', { timeoutMs: 400 })).rejects.toMatchObject({ code: 'REMOTE_TIMEOUT' });
     expect((await runner.run('ps -eo stat,args | grep "[s]leep 720" | grep -v ^Z')).stdout).toBe('');
   });
 
   test('with a wrong password is one error, after one try, before anything ran', async () => {
-    const error = await refusal(host.target('paying'), { prompts: person('wrong') });
+    const error = await refusal(host.target('paying'), { prompts: prompter('wrong') });
     expect(error).toMatchObject({ code: 'SUDO_PASSWORD_WRONG', category: 'unreachable', where: { host: 'host-1' } });
     expect(error.evidence).toMatch(/1 incorrect password attempt|no password was provided/);
   });
 
   test('with a password that no host accepts is tried on three of them', async () => {
-    const prompts = person('wrong');
+    const prompts = prompter('wrong');
     const errors = await Promise.all([...'abcde'].map((name) => refusal({ ...host.target('paying'), name }, { prompts })));
     expect(errors.map(({ code }) => code)).toEqual(Array(5).fill('SUDO_PASSWORD_WRONG'));
     expect(errors.filter(({ message }) => message.includes('was not sent the sudo password'))).toHaveLength(2);
@@ -171,7 +171,7 @@ describe('the sudo of this machine', () => {
   });
 
   test('that does not list the user is told', async () => {
-    expect(await refusal(host.target('stranger'), { prompts: person(password) })).toMatchObject({ code: 'SUDO_NOT_ALLOWED' });
+    expect(await refusal(host.target('stranger'), { prompts: prompter(password) })).toMatchObject({ code: 'SUDO_NOT_ALLOWED' });
   });
 
   test('that wants a terminal is told', async () => {
@@ -182,13 +182,13 @@ describe('the sudo of this machine', () => {
   });
 
   test('with an expired account is told', async () => {
-    const error = await refusal(host.target('expired'), { prompts: person(password) });
+    const error = await refusal(host.target('expired'), { prompts: prompter(password) });
     expect(['SUDO_ACCOUNT_UNUSABLE', 'AUTH_REFUSED']).toContain(error.code);
   });
 
   test('never shows a password in a process list, an environment or the log', async () => {
     const entries: RemoteLogEntry[] = [];
-    const runner = await login(host.target('paying'), { prompts: person(password), log: (entry) => entries.push(entry) });
+    const runner = await login(host.target('paying'), { prompts: prompter(password), log: (entry) => entries.push(entry) });
     const { stdout } = await runner.run(`ps -eww -o args; cat /proc/[0-9]*/environ | tr '\\0' '\\n'`);
     expect(stdout).toContain('sudo -k --stdin');
     expect(stdout).not.toContain('staple of sudo');
@@ -233,7 +233,7 @@ tries=0
 while IFS= read -r line; do echo '${again}' >&2; tries=$((tries+1)); [ $tries = 3 ] && break; done
 echo "sudo: $tries incorrect password attempts" >&2
 exit 1`);
-      const error = await refusal(target, { prompts: person('wrong') });
+      const error = await refusal(target, { prompts: prompter('wrong') });
       expect(error).toMatchObject({ code: 'SUDO_PASSWORD_WRONG' });
       expect(error.evidence).toContain('1 incorrect password attempts');
       expect(JSON.stringify(error)).not.toContain('"wrong"');
@@ -241,7 +241,7 @@ exit 1`);
   );
 
   test('that wants a password gets none from a host whose key is not checked', async () => {
-    const prompts = person(password);
+    const prompts = prompter(password);
     const error = await refusal(await withSudo('echo "sudo: a password is required" >&2; exit 1', { hostKeys: 'off' }), { prompts });
     expect(error).toMatchObject({
       code: 'PASSWORD_WITHHELD',
@@ -253,7 +253,7 @@ exit 1`);
   test('a password that sudo did not ask for is not run as a command', async () => {
     // Asks at first, then finds a ticket: the password line stays on standard input.
     const target = await withSudo(`[ "$1" = -n ] && { echo "sudo: a password is required" >&2; exit 1; }\nshift 2; exec "$@"`);
-    const runner = await login(target, { prompts: person('touch must-not-run; false') });
+    const runner = await login(target, { prompts: prompter('touch must-not-run; false') });
     expect(await runner.run('echo ok; ls must-not-run')).toMatchObject({ stdout: 'ok\n' });
   });
 

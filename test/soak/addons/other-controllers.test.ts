@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { keptImage } from '../../../src/artifacts/catalogue.ts';
+import { pinnedImageTag } from '../../../src/artifacts/catalog.ts';
 import { quote } from '../../../src/base/quote.ts';
 import { KUBECTL } from '../../../src/components/topology.ts';
 import { installedLab } from '../../helpers/installed-lab.ts';
@@ -7,7 +7,7 @@ import type { TestLab } from '../../helpers/lab.ts';
 import { withPolicy, type Policy } from '../../helpers/policy.ts';
 
 const common = { apiVersion: 'admissionregistration.k8s.io/v1', metadata: { name: 'theirs' } };
-const container = `{ "name": "sidecar", "image": "${keptImage('image-pause')}", "imagePullPolicy": "Never" }`;
+const container = `{ "name": "sidecar", "image": "${pinnedImageTag('image-pause')}", "imagePullPolicy": "Never" }`;
 
 /** Puts a container before those of every pod of a trial. */
 const SIDECAR = [

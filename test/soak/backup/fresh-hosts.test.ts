@@ -1,7 +1,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { keptImage } from '../../../src/artifacts/catalogue.ts';
+import { pinnedImageTag } from '../../../src/artifacts/catalog.ts';
 import { KUBECTL } from '../../../src/components/topology.ts';
 import { powerOff } from '../../../src/lab/index.ts';
 import { installClient, startClients } from '../../helpers/api-client.ts';
@@ -21,7 +21,7 @@ const WEB = `{ apiVersion: v1, kind: ConfigMap, metadata: { name: web }, data: {
 ---
 { apiVersion: apps/v1, kind: DaemonSet, metadata: { name: web }, spec: { selector: { matchLabels: { app: web } }, template: { metadata: { labels: { app: web } }, spec: {
   automountServiceAccountToken: true,
-  containers: [{ name: web, image: '${keptImage('image-coredns')}', args: [-conf, /web/Corefile], readinessProbe: { httpGet: { path: /health, port: 8080 } }, volumeMounts: [{ name: web, mountPath: /web }] }],
+  containers: [{ name: web, image: '${pinnedImageTag('image-coredns')}', args: [-conf, /web/Corefile], readinessProbe: { httpGet: { path: /health, port: 8080 } }, volumeMounts: [{ name: web, mountPath: /web }] }],
   volumes: [{ name: web, configMap: { name: web } }] } } } }`;
 
 /** The pods of a node as its runtime has them, and when that was started. */

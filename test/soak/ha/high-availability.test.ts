@@ -62,7 +62,7 @@ test.each([
   ['cp-1', 'is stopped', 'systemctl stop etcd', 'systemctl start etcd'],
   ['cp-2', 'hangs', 'systemctl kill --signal STOP etcd', 'systemctl kill --signal CONT etcd'],
   ['cp-3', 'is cut off from its peers', cutOff('-I'), cutOff('-D')],
-])('CoreDNS learns of a Service while etcd on %s %s, and that API server comes back with it', async (host, _, breaks, mends) => {
+])('CoreDNS learns of a Service while etcd on %s %s, and that API server comes back with it', async (host, _, breaks, repairs) => {
   const other = host === 'cp-1' ? 'cp-2' : 'cp-1';
   const pods = await lab.kubectl("-n kube-system get pods -l k8s-app=kube-dns -o 'jsonpath={.items[*].status.podIP}'");
   await lab.on(host, breaks);
@@ -77,7 +77,7 @@ test.each([
     expect((await lab.ok('status')).stdout).toContain('is unhealthy');
     expect(await lab.on(host, 'systemctl show -P SubState kube-apiserver')).toBe('start-pre');
   } finally {
-    await lab.on(host, mends);
+    await lab.on(host, repairs);
   }
   await lab.ok('verify', '--wait', '120');
   expect(await lab.on(host, 'systemctl is-active kube-apiserver-fence')).toBe('active');

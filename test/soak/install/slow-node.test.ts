@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { quote } from '../../../src/base/quote.ts';
-import { COMING_UP } from '../../../src/checks/verify/verify.ts';
+import { STARTUP_SECONDS } from '../../../src/checks/verify/verify.ts';
 import { installedLab } from '../../helpers/installed-lab.ts';
 import type { TestLab } from '../../helpers/lab.ts';
 
@@ -34,14 +34,14 @@ describe('a node that needs minutes for a pod, and has no complaint', () => {
   });
 
   test('fails no run', async () => {
-    await holdUp('w-1', COMING_UP + 60);
+    await holdUp('w-1', STARTUP_SECONDS + 60);
     expect(await run('first')).toContain('A pod starts on every node: on 2 of 2 nodes');
     expect(await lab.on('w-1', 'systemctl is-active slow || :')).toBe('inactive');
   });
 
   test('fails no run by the privileged pod, which is made when the others are there', async () => {
     const runs = 'crictl ps -q --label io.kubernetes.pod.name=echo-0 | grep -q .';
-    await holdUp('cp-1', COMING_UP + 60, `while ${runs}; do sleep 0.1; done; until ${runs}; do sleep 0.1; done`);
+    await holdUp('cp-1', STARTUP_SECONDS + 60, `while ${runs}; do sleep 0.1; done; until ${runs}; do sleep 0.1; done`);
     const said = await run('privileged');
     expect(said).toContain('only in namespaces that allow them: started on cp-1');
     expect(await lab.on('cp-1', 'systemctl is-active slow || :')).toBe('inactive');

@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { ETCDCTL, etcdctlAt } from '../../../src/components/etcd.ts';
-import { etcdStore } from '../../../src/components/flanneld.ts';
+import { etcdStore } from '../../../src/providers/network/flannel/flanneld.ts';
 import { callEtcd, nested, range } from '../../helpers/etcd-calls.ts';
 import { refused } from '../../helpers/refused.ts';
 import { statusOf } from '../../helpers/worker-credentials.ts';

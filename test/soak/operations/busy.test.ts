@@ -1,7 +1,7 @@
 import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { keptImage } from '../../../src/artifacts/catalogue.ts';
+import { pinnedImageTag } from '../../../src/artifacts/catalog.ts';
 import { testLab, type TestLab } from '../../helpers/lab.ts';
 import { withPolicy } from '../../helpers/policy.ts';
 
@@ -10,7 +10,9 @@ const MAX_PODS = 10;
 describe('a cluster that has been in use', () => {
   let lab: TestLab;
   const run = (name: string, metadata = {}): Promise<string> =>
-    lab.kubectl(`run ${name} --image=${keptImage('image-pause')} --overrides='${JSON.stringify({ metadata, spec: { nodeName: 'w-1' } })}'`);
+    lab.kubectl(
+      `run ${name} --image=${pinnedImageTag('image-pause')} --overrides='${JSON.stringify({ metadata, spec: { nodeName: 'w-1' } })}'`,
+    );
 
   beforeAll(async () => {
     lab = await testLab('busy', { hosts: 4, controlPlanes: 3 });

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { sh } from '../../../src/base/quote.ts';
 import { LOCAL_ETCDCTL } from '../../../src/components/etcd.ts';
-import { LEASES } from '../../../src/components/flanneld.ts';
+import { ENDPOINT_PROBE } from '../../../src/providers/endpoint/node-local/steps.ts';
+import { LEASES } from '../../../src/providers/network/flannel/flanneld.ts';
 import { KUBECTL, PKI } from '../../../src/components/topology.ts';
-import { ENDPOINT_PROBE } from '../../../src/phases/api-endpoint.ts';
 import { quota, verify } from '../../helpers/breakages.ts';
-import { mended, ROUNDS } from '../../helpers/hands.ts';
+import { repaired, ROUNDS } from '../../helpers/hands.ts';
 import { installedLab } from '../../helpers/installed-lab.ts';
 import type { TestLab } from '../../helpers/lab.ts';
 import { callServer, startServer } from '../../helpers/server-pod.ts';
@@ -105,4 +105,4 @@ test('a pod that runs twice, since the files of containerd were deleted, is name
   expect((await lab.ok('verify')).stdout).not.toContain('has lost track');
 });
 
-test.each(ROUNDS)('every file, link and directory of a control plane and a worker is mended: %s', (_, hands) => mended(lab, hands));
+test.each(ROUNDS)('every file, link and directory of a control plane and a worker is mended: %s', (_, hands) => repaired(lab, hands));

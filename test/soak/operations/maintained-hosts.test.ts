@@ -1,7 +1,7 @@
 import { appendFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { keptImage } from '../../../src/artifacts/catalogue.ts';
+import { pinnedImageTag } from '../../../src/artifacts/catalog.ts';
 import { quote, sh } from '../../../src/base/quote.ts';
 import { KUBECTL } from '../../../src/components/topology.ts';
 import { APT } from '../../helpers/firewalls.ts';
@@ -39,7 +39,7 @@ describe('nodes whose systems are looked after', () => {
 
   async function startPod(name: string, spec: object): Promise<void> {
     const overrides = JSON.stringify({ spec: { nodeName: 'w-1', ...spec } });
-    await lab.kubectl(sh`run ${name} --image ${keptImage('image-pause')} --overrides ${overrides}`);
+    await lab.kubectl(sh`run ${name} --image ${pinnedImageTag('image-pause')} --overrides ${overrides}`);
     await lab.kubectl(`wait pod ${name} --for condition=Ready --timeout 90s`);
   }
 

@@ -23,7 +23,7 @@ test('a rotation names the Secret that a policy does not let it write, keeps its
     const { exitCode, stderr } = await lab.slipway('secrets', 'rotate', 'encryption-key', '--yes');
     expect({ exitCode, stderr }).toEqual({
       exitCode: 1,
-      stderr: expect.stringMatching(/'theirs'.* denied request[^]*secrets\/default\/frozen/),
+      stderr: expect.stringMatching(/'theirs'.* denied request[^]*Secret default\/frozen/),
     });
     expect(await lab.kubectl('get secret frozen -o jsonpath={.data.word} | base64 -d')).toBe('kept');
   });

@@ -2,7 +2,7 @@ import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { killedAt } from '../../helpers/apply.ts';
-import { EXITS, HANGS, mend, spoil, withFlags } from '../../helpers/bad-binary.ts';
+import { EXITS, HANGS, runRepair, spoil, withFlags } from '../../helpers/bad-binary.ts';
 import { testLab, type TestLab } from '../../helpers/lab.ts';
 import { installAt, NEW, OLD } from '../../helpers/versions.ts';
 
@@ -60,7 +60,7 @@ describe('an upgrade to a program that does not do its work puts the one before 
     const program = { host: 'cp-1', name, version };
     const before = await runs('cp-1', name);
     await spoil(lab, program, script);
-    const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes').finally(() => mend(lab, program));
+    const { exitCode, stderr } = await lab.slipway('upgrade', '--to', NEW, '--yes').finally(() => runRepair(lab, program));
     expect([exitCode, stderr]).toEqual([1, expect.stringContaining('the change was rolled back, and the component is healthy again')]);
     expect(stderr).toMatch(script === EXITS ? /\| +Error: cannot start in this test/ : /^ +\| \S/m);
     expect(await runs('cp-1', name)).toBe(before);

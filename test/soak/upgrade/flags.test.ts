@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { kubernetesVersions } from '../../../src/artifacts/catalogue.ts';
+import { kubernetesVersions } from '../../../src/artifacts/catalog.ts';
 import { COMPONENT_NAMES } from '../../../src/config/component-names.ts';
 import { unknownFlags } from '../../helpers/flags.ts';
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { kubernetesVersions } from '../../../src/artifacts/catalogue.ts';
-import { ladder } from '../../../src/verbs/guards/versions.ts';
+import { kubernetesVersions } from '../../../src/artifacts/catalog.ts';
+import { ladder } from '../../../src/checks/guards/versions.ts';
 import { QUICK_SPECS, quickConformance } from '../../helpers/conformance.ts';
 import { testLab, type TestLab } from '../../helpers/lab.ts';
 import { refused } from '../../helpers/refused.ts';

@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { keptImage } from '../../../src/artifacts/catalogue.ts';
+import { pinnedImageTag } from '../../../src/artifacts/catalog.ts';
 import { powerOff, powerOn } from '../../../src/lab/index.ts';
 import { installClient, served } from '../../helpers/api-client.ts';
 import { killedAt, watched, whenDone } from '../../helpers/apply.ts';
@@ -10,7 +10,7 @@ import { refused } from '../../helpers/refused.ts';
 import { atVersion, kubeletVersions, NEW, OLD, OLDER } from '../../helpers/versions.ts';
 
 /** Two pods, of which one may always be away. They may go to control planes: with one worker dead there is no other place while the last one is drained. */
-const WEB = `{ apiVersion: apps/v1, kind: Deployment, metadata: { name: web }, spec: { replicas: 2, selector: { matchLabels: { app: web } }, template: { metadata: { labels: { app: web } }, spec: { tolerations: [{ key: node-role.kubernetes.io/control-plane }], containers: [{ name: web, image: '${keptImage('image-coredns')}', args: [-dns.port=8080], readinessProbe: { tcpSocket: { port: 8080 } } }] } } } }
+const WEB = `{ apiVersion: apps/v1, kind: Deployment, metadata: { name: web }, spec: { replicas: 2, selector: { matchLabels: { app: web } }, template: { metadata: { labels: { app: web } }, spec: { tolerations: [{ key: node-role.kubernetes.io/control-plane }], containers: [{ name: web, image: '${pinnedImageTag('image-coredns')}', args: [-dns.port=8080], readinessProbe: { tcpSocket: { port: 8080 } } }] } } } }
 ---
 { apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: { name: web }, spec: { maxUnavailable: 1, selector: { matchLabels: { app: web } } } }`;
 

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals';
 import { billOfMaterials, type Material } from '../../../src/artifacts/bill-of-materials.ts';
-import { artefactsFor } from '../../../src/artifacts/catalogue.ts';
-import { ARTEFACT_NAMES } from '../../../src/config/artefact-names.ts';
+import { artifactsFor } from '../../../src/artifacts/catalog.ts';
+import { ARTIFACT_NAMES } from '../../../src/config/artifact-names.ts';
 
 const digest = 'a'.repeat(64);
 const componentsOf = (materials: readonly Material[]) =>
@@ -11,13 +11,13 @@ const componentsOf = (materials: readonly Material[]) =>
     }
   ).components;
 
-test('everything of the catalogue is in a bill of materials, under names that advisories know', () => {
+test('everything of the catalog is in a bill of materials, under names that advisories know', () => {
   const components = componentsOf(
     (['amd64', 'arm64'] as const).flatMap((arch) =>
-      artefactsFor({ kubernetesVersion: '1.36.3', arch }).map((one) => ({ ...one, files: {} })),
+      artifactsFor({ kubernetesVersion: '1.36.3', arch }).map((one) => ({ ...one, files: {} })),
     ),
   );
-  expect(new Set(components.map((component) => component['bom-ref'])).size).toBe(2 * ARTEFACT_NAMES.length);
+  expect(new Set(components.map((component) => component['bom-ref'])).size).toBe(2 * ARTIFACT_NAMES.length);
   const purlOf = (name: string): string | undefined => components.find((component) => component.name === name)?.purl;
   expect(purlOf('kubelet')).toBe('pkg:golang/k8s.io/kubernetes@v1.36.3?goarch=amd64&goos=linux');
   expect(purlOf('containerd')).toMatch(/^pkg:golang\/github\.com\/containerd\/containerd\/v2@v2\./);

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals';
-import { flagsIn, ownArchitecture } from '../../../src/artifacts/help.ts';
+import { flagsIn, localArchitecture } from '../../../src/artifacts/help.ts';
 
 test.each([
   [
@@ -62,8 +62,8 @@ Member:
 });
 
 test('this machine runs Linux binaries of its own processor only', () => {
-  expect(ownArchitecture({ platform: 'linux', arch: 'x64' })).toBe('amd64');
-  expect(ownArchitecture({ platform: 'linux', arch: 'arm64' })).toBe('arm64');
-  expect(ownArchitecture({ platform: 'linux', arch: 'riscv64' })).toBeUndefined();
-  expect(ownArchitecture({ platform: 'darwin', arch: 'arm64' })).toBeUndefined();
+  expect(localArchitecture({ platform: 'linux', arch: 'x64' })).toBe('amd64');
+  expect(localArchitecture({ platform: 'linux', arch: 'arm64' })).toBe('arm64');
+  expect(localArchitecture({ platform: 'linux', arch: 'riscv64' })).toBeUndefined();
+  expect(localArchitecture({ platform: 'darwin', arch: 'arm64' })).toBeUndefined();
 });

@@ -2,18 +2,18 @@ import { describe, expect, test } from '@jest/globals';
 import { contentDigest, sumsText } from '../../../src/artifacts/digest.ts';
 import { checkAgainstLock, emptyLock, formatLock, mergeLock, parseLock } from '../../../src/artifacts/lock-file.ts';
 import { lockedIn } from '../../../src/artifacts/locked.ts';
-import type { LockedArtefact } from '../../../src/artifacts/types.ts';
+import type { LockedArtifact } from '../../../src/artifacts/types.ts';
 
 const a = 'a'.repeat(64);
 const b = 'b'.repeat(64);
-const runc: LockedArtefact = {
+const runc: LockedArtifact = {
   name: 'runc',
   version: '1.5.2',
   arch: 'amd64',
   source: 'go:example.com/runc@v1.5.2 (go1.26.8)',
   files: { runc: a },
 };
-const etcd: LockedArtefact = { name: 'etcd', version: '3.6.8', arch: 'amd64', source: 'x', files: { etcdutl: b, etcd: a, etcdctl: a } };
+const etcd: LockedArtifact = { name: 'etcd', version: '3.6.8', arch: 'amd64', source: 'x', files: { etcdutl: b, etcd: a, etcdctl: a } };
 
 describe('cluster.lock', () => {
   test('has a stable order, whatever the order of what it holds', () => {
@@ -45,7 +45,7 @@ artifacts:
   });
 
   test('reads back what it wrote, also versions and digests that look like numbers', () => {
-    const odd: LockedArtefact = { ...runc, version: '3.10', files: { runc: '1'.repeat(64), '2': '0'.repeat(63) + '7' } };
+    const odd: LockedArtifact = { ...runc, version: '3.10', files: { runc: '1'.repeat(64), '2': '0'.repeat(63) + '7' } };
     expect(parseLock(formatLock({ version: 1, artifacts: [odd] }), 'cluster.lock').artifacts).toEqual([odd]);
   });
 
@@ -107,7 +107,7 @@ describe('bytes that are not those of the lock', () => {
   });
 });
 
-test('an artefact is recognised by its sums, sorted by name', () => {
+test('an artifact is recognised by its sums, sorted by name', () => {
   expect(sumsText(etcd.files)).toBe(`${a}  etcd\n${a}  etcdctl\n${b}  etcdutl\n`);
   expect(contentDigest(etcd.files)).toBe(contentDigest({ etcd: a, etcdctl: a, etcdutl: b }));
   expect(contentDigest(etcd.files)).not.toBe(contentDigest({ etcd: a, etcdctl: b, etcdutl: b }));

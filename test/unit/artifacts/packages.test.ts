@@ -61,8 +61,8 @@ The following NEW packages will be installed:
       const declared = context.cluster.hosts.flatMap((host) =>
         declarations(context, host).flatMap(({ declaration }) => declaration.packages ?? []),
       );
-      expect([...new Set(packagesFor(context.cluster))]).toEqual(expect.arrayContaining(declared));
-      expect(declared).toEqual(expect.arrayContaining([...packagesFor(context.cluster)]));
+      expect([...new Set(packagesFor(context))]).toEqual(expect.arrayContaining(declared));
+      expect(declared).toEqual(expect.arrayContaining([...packagesFor(context)]));
     },
   );
 });

@@ -34,6 +34,7 @@ test.each([
   ['plan --skip-check path', ['path-mtu']],
   ['plan --skip-phase etc', ['etcd']],
   ['explain spec.hosts[].na', ['spec.hosts[].name']],
+  ['certs rotate-ca et', ['etcd', 'etcd-client']],
   ['logs ', []],
   ['completion f', ['fish']],
   ['nonsense ', []],

@@ -6,9 +6,9 @@ import { emptyLine } from '../../../src/cli/writer.ts';
 test('what there is to know of something that was fetched stays on the terminal', () => {
   const stderr = new PassThrough({ encoding: 'utf8' });
   const { onProgress, end } = fetchProgress({ stderr, animated: true });
-  const artefact = { name: 'flanneld', version: '0.28.4', arch: 'amd64', files: ['flanneld'] } as const;
-  onProgress({ artefact, state: 'started' });
-  onProgress({ artefact, state: 'finished', detail: 'nobody but its site vouches for it' });
+  const artifact = { name: 'flanneld', version: '0.28.4', arch: 'amd64', files: ['flanneld'] } as const;
+  onProgress({ artifact, state: 'started' });
+  onProgress({ artifact, state: 'finished', detail: 'nobody but its site vouches for it' });
   end();
   expect(stderr.read()).toContain(`${emptyLine}flanneld 0.28.4: here; nobody but its site vouches for it\n`);
 });

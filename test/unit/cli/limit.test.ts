@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { knownHosts, limitTo } from '../../../src/verbs/open/limit.ts';
 import { main } from '../../../src/cli/main.ts';
-import { runPreflight } from '../../../src/verbs/guards/preflight.ts';
+import { runPreflight } from '../../../src/checks/guards/preflight.ts';
 import type { EngineEvent } from '../../../src/engine/events.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { fakeIo } from '../init/io.ts';

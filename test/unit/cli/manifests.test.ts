@@ -42,7 +42,9 @@ test('files are taken as they are listed, those of a directory and its subdirect
   await writeFile(at('more/._a.yaml'), 'Mac OS X');
   await mkdir(at('more/.git'));
   await writeFile(at('more/.git/config.yaml'), 'not: a manifest');
-  const { objects } = await readManifests(await loadCluster(await clusterFile('more', 'one.yaml', 'more/a.yaml')));
+  const objects = (await readManifests(await loadCluster(await clusterFile('more', 'one.yaml', 'more/a.yaml')))).entries.map(
+    ({ object }) => object,
+  );
   expect(objects.map(({ name }) => name)).toEqual(['a', 'b', 'c', 'd', 'one']);
 });
 
@@ -50,7 +52,7 @@ test('symbolic links are followed, and a file that several of them lead to is re
   await mkdir(at('linked'));
   for (const [name, target] of Object.entries({ back: '.', deeper: '../more/deeper', 'again.yaml': '../one.yaml', dangling: 'nowhere' }))
     await symlink(target, at(`linked/${name}`));
-  const { objects } = await readManifests(await loadCluster(await clusterFile('linked', 'one.yaml')));
+  const objects = (await readManifests(await loadCluster(await clusterFile('linked', 'one.yaml')))).entries.map(({ object }) => object);
   expect(objects.map(({ name }) => name)).toEqual(['one', 'd']);
 });
 

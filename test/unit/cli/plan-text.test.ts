@@ -5,7 +5,7 @@ import { upgrade } from '../../../playbooks/upgrade.ts';
 import { PLAN_WIDTH, planText } from '../../../src/cli/result/plan-text.ts';
 import { guarded } from '../../../src/cli/writer.ts';
 import { makePlan, type Plan } from '../../../src/engine/plan.ts';
-import { expectationOf } from '../../../src/engine/expectation.ts';
+import { estimateDuration } from '../../../src/engine/expectation.ts';
 import type { HostState } from '../../../src/engine/state.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import { stepOf } from '../../helpers/spelt.ts';
@@ -91,6 +91,13 @@ const script = (host: string, summary: string, rest: Partial<Pick<Step, 'deletes
   });
 const planOf = (steps: Step[]): Plan => ({ digest: '', phases: [], steps });
 
+test('an API task is listed and counted like a script', () => {
+  const scripts = ['cordon and drain w-1', 'delete the node w-1', 'restart cluster services'].map((summary) => script('cp-1', summary));
+  const tasks = scripts.map((step): Step => ({ ...step, action: { kind: 'local', task: 'any', parameters: {} } }));
+  expect(text(planOf(tasks))).toContain('Plan: 0 to add, 2 to change, 1 to delete; restarts the services listed above.');
+  expect(text(planOf(tasks))).toContain('On cp-1:\n  ~ cordon and drain w-1\n  ~ restart cluster services\n  - delete the node w-1\n');
+});
+
 test('the totals count a removal once, or by the objects that it deletes, and mention restarts by scripts', () => {
   const steps = [
     script('cp-1', 'remove metrics-server'),
@@ -131,11 +138,11 @@ describe('how long a plan takes', () => {
   test('does not grow with hosts that work side by side', () => {
     const alone = { ...plan, steps: plan.steps.filter(({ host }) => host !== 'w-2').map((step) => ({ ...step, needs: [] })) };
     const all = { ...plan, steps: plan.steps.map((step) => ({ ...step, needs: [] })) };
-    expect(expectationOf(all).all).toBeCloseTo(expectationOf(alone).all);
+    expect(estimateDuration(all).all).toBeCloseTo(estimateDuration(alone).all);
   });
 
   test('is less with every step that has ended, and nothing in the end', () => {
-    const { all, left } = expectationOf(plan);
+    const { all, left } = estimateDuration(plan);
     const ended = new Set<string>();
     let before = all;
     for (const { id } of plan.steps) {

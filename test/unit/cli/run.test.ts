@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { hide } from '../../../src/base/secrets.ts';
-import { eventOutlets } from '../../../src/cli/run/events.ts';
+import { eventSinks } from '../../../src/cli/run/events.ts';
 import { interruptible, stopOnInterrupt } from '../../../src/cli/run/interrupt.ts';
 import type { EngineEvent } from '../../../src/engine/events.ts';
 import { stepOf } from '../../helpers/spelt.ts';
@@ -38,7 +38,7 @@ describe('what happens in a run', () => {
   async function told(events: string | undefined): Promise<{ shown: EngineEvent[]; logged: object[]; stdout: string }> {
     hide('hunter2!');
     const [shown, logged, stdout] = [[] as EngineEvent[], [] as object[], kept()];
-    const { emit, close } = eventOutlets({
+    const { emit, close } = eventSinks({
       renderer: { handle: (event) => void shown.push(event) },
       log: { write: (entry) => void logged.push(entry) },
       ...{ events, stdout: stdout.stream },
@@ -78,7 +78,7 @@ describe('what happens in a run', () => {
     [false, 2],
   ])('that another is to follow is told only when it fails: ok %s', async (ok, lines) => {
     const stdout = kept();
-    const { emit, close } = eventOutlets({
+    const { emit, close } = eventSinks({
       renderer: { handle: () => {} },
       log: { write: () => {} },
       events: '-',

@@ -1,11 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import { SlipwayError } from '../../../src/base/errors.ts';
 import { statusText } from '../../../src/cli/result/status-text.ts';
-import { everythingOf, type HostStatus, type Problem } from '../../../src/verbs/status.ts';
+import { gatheredStatus, type HostStatus, type Problem } from '../../../src/verbs/status.ts';
 import { driftOf } from '../../../src/verbs/drift.ts';
 import type { Host } from '../../../src/config/cluster.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { contextOf } from '../phases/context.ts';
 import { installed } from '../phases/installed.ts';
 
@@ -25,13 +26,16 @@ function unreadable(names: readonly string[], { nodes, as = (host) => host }: { 
     limit: cluster.hosts.filter(({ name }) => !names.includes(name)).map(({ name }) => name),
     unread: cluster.hosts.filter(({ name }) => names.includes(name)).map((host) => ({ host, error })),
     facts: read(context.facts),
-    states: cp && nodes !== undefined ? { ...states, 'cp-1': { ...cp, probes: { ...cp.probes, [NODES_PROBE.name]: nodes } } } : states,
+    states:
+      cp && nodes !== undefined
+        ? { ...states, 'cp-1': { ...cp, probes: { ...cp.probes, [NODES_PROBE.name]: nodesProbe(nodes) } } }
+        : states,
   };
 }
 
 const gathered = (context: Context) => ({ context, states: context.states, stamps: {} });
 const status = (context: Context): Record<string, HostStatus> =>
-  Object.fromEntries(everythingOf(gathered(context)).hosts.map((host) => [host.name, host]));
+  Object.fromEntries(gatheredStatus(gathered(context)).hosts.map((host) => [host.name, host]));
 
 const nodes = 'ready cp-1 True\nversion cp-1 v1.36.3\nready w-1 Unknown\nversion w-1 v1.36.3\nready w-2 True\nversion w-2 v1.36.3';
 
@@ -92,7 +96,7 @@ describe('drift', () => {
 describe('the text of status', () => {
   const said = (problems: Problem[], { context = unreadable([], { nodes }), columns = 80 } = {}): string => {
     const ok = !problems.some(({ severity }) => severity === 'error');
-    const report = { ...everythingOf(gathered(context)), ok, problems };
+    const report = { ...gatheredStatus(gathered(context)), ok, problems };
     return statusText({ report, problem: undefined, comparison: undefined }, { paint: (_, words) => words, columns });
   };
   const firstLine = (problems: Problem[]): string => said(problems).split('\n')[0]!;

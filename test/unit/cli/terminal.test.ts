@@ -5,7 +5,7 @@ import type { TaskStatus } from '../../../src/cli/render/layout.ts';
 import { showTaskList } from '../../../src/cli/render/task-list.ts';
 import type { Renderer } from '../../../src/cli/render/renderer.ts';
 import { plainRenderer } from '../../../src/cli/render/plain.ts';
-import { steadyRenderer } from '../../../src/cli/render/steady.ts';
+import { fallbackRenderer } from '../../../src/cli/render/fallback.ts';
 import { terminalRenderer } from '../../../src/cli/render/terminal.ts';
 import { guarded } from '../../../src/cli/writer.ts';
 import type { EngineEvent, StepName } from '../../../src/engine/events.ts';
@@ -181,7 +181,7 @@ describe('a display that fails', () => {
     out.on('data', (chunk: Buffer) => (text += chunk.toString()));
     const faults: unknown[] = [];
     const nothing: Renderer = { handle: () => {}, stopping: () => {}, settle: async () => {}, stop: async () => {} };
-    const display = steadyRenderer(
+    const display = fallbackRenderer(
       { ...nothing, ...fault },
       { otherwise: plainRenderer(out, { verbose: false }), onFault: (error) => faults.push(error) },
     );

@@ -1,12 +1,12 @@
 import { describe, expect, test } from '@jest/globals';
 import { versionsText } from '../../../src/cli/result/versions-text.ts';
-import { everythingOf } from '../../../src/verbs/status.ts';
+import { gatheredStatus } from '../../../src/verbs/status.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
 import { going, stoppedHalfway } from '../phases/going.ts';
 
-const told = (context: Context): string => versionsText(everythingOf({ context, states: context.states, stamps: {} })).join('\n');
-const at = (version: string): Context => ({ ...going(version, version), upgrading: undefined });
+const told = (context: Context): string => versionsText(gatheredStatus({ context, states: context.states, stamps: {} })).join('\n');
+const at = (version: string): Context => ({ ...going(version, version), intent: { verb: 'apply' } });
 
 describe('status tells of versions', () => {
   test('until when they are supported, and which comes next', () => {

@@ -4,9 +4,9 @@ import { describe, expect, test } from '@jest/globals';
 import { parse } from 'yaml';
 import { SlipwayError, SlipwayErrors } from '../../../src/base/errors.ts';
 import { hide, hideEnvironment } from '../../../src/base/secrets.ts';
-import { asDocument, handedOn, jsonLine, partsOf } from '../../../src/cli/result/formatted.ts';
+import { asDocument, redactedFile, jsonLine, partsOf } from '../../../src/cli/result/formatted.ts';
 import { plainRenderer } from '../../../src/cli/render/plain.ts';
-import { steadyRenderer } from '../../../src/cli/render/steady.ts';
+import { fallbackRenderer } from '../../../src/cli/render/fallback.ts';
 import { terminalRenderer } from '../../../src/cli/render/terminal.ts';
 import { errorText } from '../../../src/cli/result/error-text.ts';
 import { painter, table } from '../../../src/cli/style.ts';
@@ -94,7 +94,7 @@ describe('a document', () => {
   });
 
   test('that is handed on is still JSON where a secret stood before a quote', () => {
-    expect(JSON.parse(handedOn({ message: 'Get "/?token=abcdef123456": refused' }))).toEqual({ message: 'Get "/?token=***": refused' });
+    expect(JSON.parse(redactedFile({ message: 'Get "/?token=abcdef123456": refused' }))).toEqual({ message: 'Get "/?token=***": refused' });
   });
 
   test('of what happened keeps codes and names that are the same word as a password, and no text', () => {
@@ -139,7 +139,7 @@ describe('what a host says', () => {
   test.each(['plain', 'terminal'] as const)('is text in the %s display of a run', async (kind) => {
     const { out, text } = written();
     const plain = plainRenderer(out, { verbose: true });
-    const renderer = steadyRenderer(kind === 'plain' ? plain : terminalRenderer(out, { color: true }), {
+    const renderer = fallbackRenderer(kind === 'plain' ? plain : terminalRenderer(out, { color: true }), {
       otherwise: plain,
       onFault: (error) => {
         throw error;

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
-import { askingPauses, returnSeconds } from '../../../src/components/api-endpoint.ts';
 import type { Cluster, Host } from '../../../src/config/cluster.ts';
+import { healthCheckIntervals, returnSeconds } from '../../../src/providers/endpoint/node-local/haproxy.ts';
 import { contextOf } from '../phases/context.ts';
 import { contentsOf, type Differences } from './written.ts';
 
@@ -12,8 +12,8 @@ const sizes = Array.from({ length: 640 }, (_, i) => i + 1);
 
 test('all nodes together ask an API server fifty times a second at the most, whether it is up or down', () => {
   for (const nodes of sizes)
-    for (const pause of Object.values(askingPauses(of(nodes)))) expect((nodes * 1000) / pause).toBeLessThanOrEqual(50);
-  expect([3, 30, 300].map((nodes) => askingPauses(of(nodes)))).toEqual([
+    for (const pause of Object.values(healthCheckIntervals(of(nodes)))) expect((nodes * 1000) / pause).toBeLessThanOrEqual(50);
+  expect([3, 30, 300].map((nodes) => healthCheckIntervals(of(nodes)))).toEqual([
     { up: 1000, down: 200 },
     { up: 1000, down: 800 },
     { up: 6400, down: 6400 },
@@ -21,7 +21,7 @@ test('all nodes together ask an API server fifty times a second at the most, whe
 });
 
 test('one node more changes what the others have six times on the way to 640', () => {
-  const changes = sizes.filter((nodes) => askingPauses(of(nodes)).down !== askingPauses(of(nodes + 1)).down && nodes < 640);
+  const changes = sizes.filter((nodes) => healthCheckIntervals(of(nodes)).down !== healthCheckIntervals(of(nodes + 1)).down && nodes < 640);
   expect(changes).toEqual([10, 20, 40, 80, 160, 320]);
 });
 

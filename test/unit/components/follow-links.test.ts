@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from '@jest/globals';
-import { LET_IN } from '../../../src/components/forwarding.ts';
+import { APPLY_FIREWALL_RULES } from '../../../src/components/forwarding.ts';
 import { contentsOf } from './written.ts';
 
-const [FOLLOW] = /^follow_links\(\) \{$[^]*?^\}$/m.exec(contentsOf('w-1')[LET_IN]!)!;
+const [FOLLOW] = /^follow_links\(\) \{$[^]*?^\}$/m.exec(contentsOf('w-1')[APPLY_FIREWALL_RULES]!)!;
 
 /** What is seen at one look: which start of flanneld it is, its state, and the numbers of the node's link and of the tunnel; 0: there is none. */
 type Look = [start: string, state: string, link: number, tunnel: number];

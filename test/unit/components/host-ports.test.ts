@@ -4,14 +4,15 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { sh } from '../../../src/base/quote.ts';
-import { ALL_TASKS, CNI_PLUGINS } from '../../../src/components/containerd.ts';
-import { CNI_CONFIG } from '../../../src/components/cni.ts';
-import { CNI_RESULTS } from '../../../src/components/flanneld.ts';
-import { LET_IN } from '../../../src/components/forwarding.ts';
+import { CNI_PLUGINS } from '../../../src/components/cni.ts';
+import { CNI_CONFIG } from '../../../src/providers/network/flannel/cni-config.ts';
+import { ALL_TASKS } from '../../../src/providers/runtime/containerd/containerd.ts';
+import { CNI_RESULTS } from '../../../src/providers/network/flannel/flanneld.ts';
+import { APPLY_FIREWALL_RULES } from '../../../src/components/forwarding.ts';
 import { contentsOf } from './written.ts';
 
 // Moments that hosts do not have at will. That the real plugin writes the rules again is shown by the suite firewalls.
-const [FUNCTIONS] = /^with_host_ports\(\) \{$[^]*?^portmap\(\)[^]*?^\}$/m.exec(contentsOf('w-1')[LET_IN]!)!;
+const [FUNCTIONS] = /^with_host_ports\(\) \{$[^]*?^portmap\(\)[^]*?^\}$/m.exec(contentsOf('w-1')[APPLY_FIREWALL_RULES]!)!;
 const TASKS = ALL_TASKS[0]!;
 
 let root: string;

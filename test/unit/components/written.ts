@@ -1,5 +1,5 @@
 import { apply } from '../../../playbooks/apply.ts';
-import type { ComponentVersions } from '../../../src/artifacts/catalogue.ts';
+import type { ComponentVersions } from '../../../src/artifacts/catalog.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
 import type { Facts } from '../../../src/facts/facts.ts';
 import { makePlan } from '../../../src/engine/plan.ts';

@@ -13,7 +13,7 @@ describe('explaining a field', () => {
     expect(explainText(explainField('spec.network.flannel'))).toMatchInlineSnapshot(`
      "spec.network.flannel
 
-       Pod network settings.
+       Settings for provider: flannel.
 
      Fields:
        backend  (vxlan | host-gw | wireguard | udp, default vxlan)

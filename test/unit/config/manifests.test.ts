@@ -1,6 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
+import { sha256Of } from '../../../src/base/digest.ts';
 import { SlipwayErrors, type SlipwayError } from '../../../src/base/errors.ts';
-import { contentOf, identityOf, parseManifests, textWith } from '../../../src/config/manifests.ts';
+import { stringifyExactly } from '../../../src/base/json.ts';
+import { contentOf, identityOf, parseManifests } from '../../../src/config/manifests.ts';
 
 const parse = (...texts: string[]) => parseManifests(texts.map((text, i) => ({ path: `${'abc'[i]}.yaml`, text })));
 
@@ -26,25 +28,20 @@ describe('manifests', () => {
       kind: 'List',
       items: [{ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'web', namespace: 'shop' } }],
     });
-    const { objects, text } = parse(`# nothing but words\n---\n${configMap('one')}---\n${configMap('two', ', namespace: shop')}`, list);
-    expect(objects).toEqual([
+    const { entries } = parse(`# nothing but words\n---\n${configMap('one')}---\n${configMap('two', ', namespace: shop')}`, list);
+    expect(entries.map(({ object }) => object)).toEqual([
       { apiVersion: 'v1', kind: 'ConfigMap', name: 'one' },
       { apiVersion: 'v1', kind: 'ConfigMap', namespace: 'shop', name: 'two' },
       { apiVersion: 'apps/v1', kind: 'Deployment', namespace: 'shop', name: 'web' },
     ]);
-    expect(text).toContain(`\n---\n${list}\n`);
-    expect(text.startsWith('---\n')).toBe(true);
-    expect(parse()).toMatchObject({ text: '', objects: [], lasting: [], entries: [] });
-    expect(parse('', '# empty\n---\n').objects).toEqual([]);
+    expect(parse('', '# empty\n---\n').entries).toEqual([]);
   });
 
-  test('get a field where they have none of their own, by which the cluster knows who made them', () => {
-    const { objects, text } = parse('apiVersion: v1\nkind: Namespace\nmetadata: { name: shop, labels: {} }\n');
-    expect(objects).toHaveLength(1);
-    expect(text.split('---\n').at(-1)).toBe(
-      '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"shop","labels":{},"annotations":{"slipway.dev/made-from":"spec.addons.manifests"}}}\n',
-    );
-    expect(parse(configMap('full', ', labels: { a: b }')).text).not.toContain('made-from');
+  test('have the digest that earlier releases stored for the same files', () => {
+    const text = 'apiVersion: v1\nkind: Namespace\nmetadata: { name: shop, labels: {} }';
+    const marked =
+      '{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"shop","labels":{},"annotations":{"slipway.dev/made-from":"spec.addons.manifests"}}}';
+    expect(parse(`${text}\n\n`).digest).toBe(sha256Of(`---\n${text}\n---\n${marked}\n`));
   });
 
   test.each([
@@ -108,22 +105,26 @@ describe('manifests', () => {
     },
   );
 
-  test('are said again with stringData as data, as kubectl reads it: only there a key goes when it leaves the file', () => {
-    const { text } = parse(`${secret}data: { a: YQ==, b: YQ== }\nstringData: { b: 2026-01-01, c: &c 12:30, d: *c, e: !!binary YQ==, f: }`);
+  test('have stringData as data, because only there a key is deleted when it leaves the file', () => {
+    const { entries } = parse(
+      `${secret}data: { a: YQ==, b: YQ== }\nstringData: { b: 2026-01-01, c: &c 12:30, d: *c, e: !!binary YQ==, f: }`,
+    );
     const base64 = (plain: string): string => Buffer.from(plain).toString('base64');
-    expect(JSON.parse(text.split('---\n').at(-1)!)).toEqual({
+    expect(contentOf(entries[0]!)).toEqual({
       ...{ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'a' } },
       data: { a: 'YQ==', b: base64('2026-01-01'), c: base64('12:30'), d: base64('12:30'), e: 'YQ==', f: '' },
     });
   });
 
-  test('keep an empty spec when they get that field', () => {
-    const { text } = parse('apiVersion: example.com/v1\nkind: Lamp\nmetadata: { name: desk }\nspec: {}\n');
-    expect(JSON.parse(text.split('---\n').at(-1)!)).toHaveProperty('spec', {});
+  test('keep every digit of a 64-bit integer', () => {
+    const { entries } = parse(
+      'apiVersion: example.com/v1\nkind: Shop\nmetadata: { name: a }\nspec: { id: 9007199254740993, text: "9007199254740993" }',
+    );
+    expect(stringifyExactly(contentOf(entries[0]!))).toContain('"spec":{"id":9007199254740993,"text":"9007199254740993"}');
   });
 
   test('may have a key twice, of which the last counts', () => {
-    expect(parse(configMap('first', ', name: last')).objects).toMatchObject([{ name: 'last' }]);
+    expect(parse(configMap('first', ', name: last')).entries).toMatchObject([{ object: { name: 'last' } }]);
     expect(problems(`${secret}stringData: { a: 1, a: 12:30 }`)).toEqual([]);
     expect(problems(`${secret}stringData: { a: b }\nstringData: { a: 12:30, a: 1 }`)).toEqual([
       'a.yaml:5:28 stringData.a of the Secret is not a string | Put it in quotes.',
@@ -164,22 +165,6 @@ test('an object is the same in every version of its API, and in `default` with a
   expect(identityOf(base)).not.toBe(identityOf({ ...base, namespace: 'b' }));
 });
 
-test('replacing an object leaves every other document as it was written', () => {
-  const list = `kind: List\nitems:\n- { apiVersion: v1, kind: A, metadata: { name: c }, n: 1 }\n- { apiVersion: v1, kind: A, metadata: { name: d }, m: 2 }`;
-  const untouched = `# A comment\n${configMap('a')}data: { mode: '0644' }\n`;
-  const manifests = parse(
-    `\uFEFF${untouched}---\n${configMap('b')}data:\n  k: |\n    v\n--- # next\n${list}\n\n`,
-    `${configMap('e')}data: { k: v }`,
-  );
-  const changed = manifests.entries.filter(({ object }) => ['b', 'd', 'e'].includes(object.name));
-  const text = textWith(manifests, new Map(changed.map((entry) => [entry, { ...contentOf(entry), replaced: true }])));
-  expect(text).toContain(untouched);
-  expect(parse(text).entries.map(contentOf)).toEqual(
-    manifests.entries.map((entry) => ({ ...contentOf(entry), ...(changed.includes(entry) && { replaced: true }) })),
-  );
-  expect(textWith(manifests, new Map())).toBe(manifests.text);
-});
-
 describe('limits of manifests', () => {
   const withData = (value: string): string => `${configMap('a')}data: ${value}\n`;
   const nested = (depth: number): string => `${'['.repeat(depth)}${']'.repeat(depth)}`;
@@ -211,7 +196,7 @@ describe('limits of manifests', () => {
   });
 
   test('allow nesting up to the limit', () => {
-    expect(parse(withData(nested(199))).objects).toHaveLength(1);
+    expect(parse(withData(nested(199))).entries).toHaveLength(1);
     expect(() => parse(withData(nested(200)))).toThrow('nesting limit');
   });
 

@@ -399,7 +399,7 @@ const PROBLEMS: [string, string, string[]][] = [
     ['4:24 spec.artifacts.source: "mirror" is not allowed here | Allowed: auto, release, go, { mirror, user, insecure }, { bundle }.'],
   ],
   [
-    'a source for something that is no artefact, and in another form',
+    'a source for something that is no artifact, and in another form',
     spec('artifacts: { overrides: { containered: go, runc: { bundle: a.bundle } } }'),
     [
       '4:29 spec.artifacts.overrides.containered: there is no field "containered" here | Did you mean containerd?',
@@ -493,7 +493,7 @@ const PROBLEMS: [string, string, string[]][] = [
       '7:33 spec.addons.coredns.stubDomains["a.example"]: has 16 entries; at most 15 are allowed',
     ],
   ],
-  ['another runtime', spec('runtime: { kind: docker }'), ['4:20 spec.runtime.kind: "docker" is not containerd']],
+  ['another runtime', spec('runtime: { kind: docker }'), ['4:20 spec.runtime.kind: "docker" is not one of containerd, external']],
   [
     'a component that is not known',
     spec('components: { kubelet2: { args: {} }, api-server: {} }'),

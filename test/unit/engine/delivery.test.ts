@@ -6,20 +6,20 @@ import { dirname, join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { sha256Of } from '../../../src/base/digest.ts';
-import type { Delivery } from '../../../src/engine/actions/artefact.ts';
+import type { Delivery } from '../../../src/engine/actions/artifact.ts';
 import { deliveryBatch } from '../../../src/engine/batch.ts';
 import { takeLock } from '../../../src/engine/lock.ts';
 import { stepId, type Step } from '../../../src/engine/step.ts';
 import { shellHost, type ShellHost } from '../../helpers/shell-host.ts';
 
-const artefact = { name: 'tool', version: '1', digest: 'd'.repeat(64) };
+const artifact = { name: 'tool', version: '1', digest: 'd'.repeat(64) };
 const step: Step = {
   id: stepId('h', 'deliver', 'tool'),
   host: 'h',
   phase: 'deliver',
   summary: 'deliver tool 1',
   reason: 'missing',
-  action: { kind: 'artefact', ...artefact },
+  action: { kind: 'artefact', ...artifact },
   needs: [],
   lane: 'delivery',
 };
@@ -57,7 +57,7 @@ interface Options extends Partial<Pick<Delivery, 'sha256' | 'bare'>> {
 async function deliver(host: ShellHost, { ahead = '', sha256, bare }: Options = {}): Promise<string> {
   const path = join(root, bare ? 'bare' : 'archive');
   const bytes = readFileSync(path);
-  const archive = { ...artefact, path, size: bytes.length, sha256: sha256 ?? sha256Of(bytes), compression: 'gzip', bare } as const;
+  const archive = { ...artifact, path, size: bytes.length, sha256: sha256 ?? sha256Of(bytes), compression: 'gzip', bare } as const;
   const { script, stdin } = deliveryBatch([step], [archive], { run: 'r', token: 't', bytes: async () => undefined, onSent: () => {} });
   const lock = await lockOf(host);
   const { stdout } = await host.run(ahead + script, { stdin });
@@ -159,12 +159,12 @@ describe('of several archives in one stream', () => {
       writeFileSync(join(root, name), bytesOf(name));
       execFileSync('tar', ['--zstd', '-cf', path, name], { cwd: root });
       const bytes = readFileSync(path);
-      return { ...artefact, name, path, size: bytes.length, sha256: sha256Of(bytes), compression: 'zstd' } as const;
+      return { ...artifact, name, path, size: bytes.length, sha256: sha256Of(bytes), compression: 'zstd' } as const;
     });
     const steps = NAMES.map((name) => ({
       ...step,
       id: stepId('h', 'deliver', name),
-      action: { kind: 'artefact' as const, ...artefact, name },
+      action: { kind: 'artefact' as const, ...artifact, name },
     }));
     const { script, stdin } = deliveryBatch(steps, archives, { run: 'r', token: 't', bytes: async () => undefined, onSent: () => {} });
     const host = shellHost('h', { root, run: 'r', bin: join(root, 'bin') });

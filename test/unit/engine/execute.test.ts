@@ -116,6 +116,24 @@ describe('order', () => {
   });
 });
 
+describe('local work through a host', () => {
+  const task = (): Step => step('a/task', { kind: 'local', task: 'task', parameters: {} });
+
+  test('runs between the scripts of its lane, on the connection of that host', async () => {
+    const handler = async (_, { connect }) => void (await (await connect()).run(`echo task >>${root}/log`));
+    const outcome = await play([step('a/1', 'echo a1 >>log'), task(), step('a/2', 'echo a2 >>log')], { local: { task: handler } });
+    expect([outcome.done, wrote('log')]).toEqual([3, ['a1', 'task', 'a2']]);
+  });
+
+  test('does not start once the connection that holds the lock is lost', async () => {
+    const steps = [task()];
+    shell('a').loseConnection();
+    let hasRun = false;
+    const { failures } = await play(steps, { local: { task: async () => void (hasRun = true) } });
+    expect([hasRun, failures[0].cause]).toEqual([false, expect.objectContaining({ code: 'REMOTE_CONNECTION_LOST' })]);
+  });
+});
+
 describe('a step that fails', () => {
   test('ends its host and what needs it, says why, and others go on', async () => {
     const outcome = await play([
@@ -159,9 +177,9 @@ describe('a step that fails', () => {
     const sentTo: string[] = [];
     let arrive!: () => void;
     const turn = new Promise<void>((resolve) => (arrive = resolve));
-    const artefact: Action = { kind: 'artefact', name: 'kubelet', version: '1' };
+    const artifact: Action = { kind: 'artefact', name: 'kubelet', version: '1' };
     const outcome = await play(
-      [step('a/kubelet', artefact, { lane: 'delivery' }), step('b/kubelet', artefact, { lane: 'delivery' }), step('b/bad', 'exit 1')],
+      [step('a/kubelet', artifact, { lane: 'delivery' }), step('b/kubelet', artifact, { lane: 'delivery' }), step('b/bad', 'exit 1')],
       {
         uploads: 1,
         materials: {

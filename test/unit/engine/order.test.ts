@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { neverBegun, refuseCircles, type Ordered } from '../../../src/engine/order.ts';
+import { unstartableSteps, assertAcyclic, type Ordered } from '../../../src/engine/order.ts';
 import { OPERATOR, type Step } from '../../../src/engine/step.ts';
 import { createRandom } from '../../helpers/random.ts';
 import { stuck } from '../phases/context.ts';
@@ -11,9 +11,9 @@ const circle = (message: string): unknown => expect.objectContaining({ code: 'BU
 
 describe('steps that could never begin are refused', () => {
   test('none: order within a lane, needs between lanes and hosts, and none between work on this machine', () => {
-    refuseCircles([]);
-    refuseCircles([step('a/1', ['a/2']), step('a/2', [], 'packages'), step('b/1', ['a/1'])]);
-    refuseCircles([step(`${OPERATOR}/use`, [`${OPERATOR}/fetch`]), step(`${OPERATOR}/fetch`)]);
+    assertAcyclic([]);
+    assertAcyclic([step('a/1', ['a/2']), step('a/2', [], 'packages'), step('b/1', ['a/1'])]);
+    assertAcyclic([step(`${OPERATOR}/use`, [`${OPERATOR}/fetch`]), step(`${OPERATOR}/fetch`)]);
   });
 
   test.each([
@@ -26,11 +26,11 @@ describe('steps that could never begin are refused', () => {
       'a/1 waits for b/2 waits for b/1 waits for a/1',
     ],
   ])('%s', (_, steps, path) => {
-    expect(() => refuseCircles(steps)).toThrow(circle(`steps of the plan wait for each other: ${path}`));
+    expect(() => assertAcyclic(steps)).toThrow(circle(`steps of the plan wait for each other: ${path}`));
   });
 
   test('one whose need is not planned', () => {
-    expect(() => refuseCircles([step('a/1'), step('a/2', ['b/gone'])])).toThrow(
+    expect(() => assertAcyclic([step('a/1'), step('a/2', ['b/gone'])])).toThrow(
       circle('a step of the plan waits for one that is not planned: a/2 waits for b/gone'),
     );
   });
@@ -42,5 +42,5 @@ test.each(Array.from({ length: 50 }, (_, i) => i))('they are those that are left
   const steps = ids.map((id) =>
     step(id, random.below(2) === 0 ? random.some(ids, random.below(3)) : [], random.pick(['main', 'packages'])),
   );
-  expect(neverBegun(steps).map(({ id }) => id)).toEqual(stuck(steps as Step[]));
+  expect(unstartableSteps(steps).map(({ id }) => id)).toEqual(stuck(steps as Step[]));
 });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { digestOfWish, makePlan, wantedDigest } from '../../../src/engine/plan.ts';
+import { shortDigestOf, makePlan, wantedDigest } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import type { Desired } from '../../../src/engine/step.ts';
 import { desiredOf, type Spelt } from '../../helpers/spelt.ts';
@@ -78,6 +78,6 @@ describe('a script that is done in part', () => {
   });
 
   test('wants the same as in the records of hosts from before it had a stamp', () => {
-    expect(wantedDigest(want('a', { action }))).toBe(digestOfWish({ ...action, done }));
+    expect(wantedDigest(want('a', { action }))).toBe(shortDigestOf({ ...action, done }));
   });
 });

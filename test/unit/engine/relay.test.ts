@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Writable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, jest, test } from '@jest/globals';
-import type { Delivery } from '../../../src/engine/actions/artefact.ts';
+import type { Delivery } from '../../../src/engine/actions/artifact.ts';
 import { createRelay, type Relay } from '../../../src/engine/relay.ts';
 import type { Runner } from '../../../src/remote/runner.ts';
 
@@ -40,7 +40,7 @@ function begin(relay: Relay, ...[host, delivery, conversation]: Parameters<Relay
 
 test('a host waits for another one as long as that takes more of the archive, and five minutes longer', async () => {
   const delivery = archiveOf(Buffer.alloc(8 << 20));
-  const relay = createRelay({ isSlow: true, authorityPem: '', identity: none }, none);
+  const relay = createRelay({ isSlow: true, caPem: '', identity: none }, none);
   const [slow, waiting] = [new PassThrough(), new PassThrough()];
   let pieces = 0;
   begin(relay, 'a', delivery, { stdin: slow, onSent: () => pieces++ });
@@ -66,7 +66,7 @@ describe('of three hosts that want an archive over a slow link', () => {
   /** Who has been told that it is sent the archive; nobody takes any of it. */
   function asking(isSlow?: boolean): { relay: Relay; areSent(): string[] } {
     const delivery = archiveOf(Buffer.alloc(1 << 20));
-    const relay = createRelay({ ...(isSlow && { isSlow }), authorityPem: '', identity: none }, none);
+    const relay = createRelay({ ...(isSlow && { isSlow }), caPem: '', identity: none }, none);
     const sent = new Set<string>();
     for (const host of 'abc') {
       const stdin = new Writable({ write: (chunk, _, done) => (String(chunk) === 'wait\n' ? done() : void sent.add(host)) });
@@ -105,7 +105,7 @@ test('where no host reaches another one, each tries a few givers, and each giver
     return { writeLine() {}, end() {}, done: new Promise(() => {}) };
   };
   const relay = createRelay(
-    { isSlow: true, authorityPem: '', identity: async (address) => ({ address, from: [], certificatePem: '', keyPem: '' }) },
+    { isSlow: true, caPem: '', identity: async (address) => ({ address, from: [], certificatePem: '', keyPem: '' }) },
     async () => ({ open }) as Runner,
   );
   const attempts: [host: string, giver: string][] = [];

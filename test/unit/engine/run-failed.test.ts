@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import type { SlipwayErrors } from '../../../src/base/errors.ts';
+import { SlipwayError, type SlipwayErrors } from '../../../src/base/errors.ts';
 import type { Failure } from '../../../src/engine/execute.ts';
 import { runFailed } from '../../../src/engine/run-failed.ts';
 import type { Action } from '../../../src/engine/step.ts';
@@ -12,7 +12,7 @@ function failure(id: string, { action, ...rest }: Partial<Failure> & { action: A
 }
 
 const file: Action = { kind: 'file', path: '/etc/a', mode: '0600', owner: 'root:root', content: { text: '' } };
-const artefact: Action = { kind: 'artefact', name: 'kubelet', version: '1' };
+const artifact: Action = { kind: 'artefact', name: 'kubelet', version: '1' };
 
 function errorsOf(...failures: Failure[]) {
   const error = runFailed({ failures, unfinished: [], done: 3, undone: 0, skipped: 4, stopped: false }) as SlipwayErrors;
@@ -20,6 +20,14 @@ function errorsOf(...failures: Failure[]) {
 }
 
 describe('a run that failed', () => {
+  test('reports each API task that failed on a control plane', () => {
+    const drain = (node: string): Failure => {
+      const cause = new SlipwayError(`could not drain ${node}`, { code: 'DRAIN_FAILED', category: 'failed', hint: node });
+      return failure(`a/${node}`, { action: { kind: 'local', task: 'drain', parameters: {} }, message: cause.message, cause });
+    };
+    expect(errorsOf(drain('w-1'), drain('w-2')).map(({ hint }) => hint)).toEqual(['w-1', 'w-2']);
+  });
+
   test('tells a lost connection once for each host, however many of its steps it ended', () => {
     const lost = (host: string, id: string, begun: boolean): Failure => {
       const cause = connectionLost(host, new Error('read ECONNRESET'));
@@ -50,8 +58,8 @@ describe('a run that failed', () => {
       '/var/lib/etcd/member/wal.tmp',
     ],
     ['what the step writes', file, "head: error writing 'standard output': No space left on device", '/etc/a'],
-    ['where artefacts go', artefact, 'tar: kubelet: Cannot write: No space left on device', '/opt/slipway'],
-    ['a write of which the beginning found room', artefact, 'tar: kubelet: Wrote only 4608 of 10240 bytes', '/opt/slipway'],
+    ['where artifacts go', artifact, 'tar: kubelet: Cannot write: No space left on device', '/opt/slipway'],
+    ['a write of which the beginning found room', artifact, 'tar: kubelet: Wrote only 4608 of 10240 bytes', '/opt/slipway'],
   ])('because of a full disk says where: %s', (_, action, evidence, place) => {
     expect(errorsOf(failure('a/step', { action, evidence }))).toEqual([
       {

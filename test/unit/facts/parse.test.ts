@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { isSlipwayError } from '../../../src/base/errors.ts';
-import { cgroupDriver } from '../../../src/components/containerd.ts';
+import { cgroupDriver } from '../../../src/providers/runtime/containerd/containerd.ts';
 import type { Facts } from '../../../src/facts/facts.ts';
 import { parseFacts } from '../../../src/facts/parse.ts';
 import { factsOf, output } from './fixture.ts';

@@ -12,6 +12,7 @@ import { shellHost } from '../../helpers/shell-host.ts';
 import { stepOf } from '../../helpers/spelt.ts';
 import { contentsOf } from '../components/written.ts';
 import { everyScript } from '../phases/scripts.ts';
+import { contextOf } from '../phases/context.ts';
 
 /** Those that our scripts use and that no shell has in itself. */
 const tools = (
@@ -107,7 +108,7 @@ describe('with the tools that are written in Rust', () => {
     // What somebody else has put beside ours stays.
     mkdirSync(at('containerd/certs.d/registry.example.com'));
     writeFileSync(at('containerd/certs.d/registry.example.com/hosts.toml'), 'theirs');
-    const { stderr } = await host.run(restoreFiles.replaceAll('/etc/containerd', at('containerd')));
+    const { stderr } = await host.run(restoreFiles(contextOf()).replaceAll('/etc/containerd', at('containerd')));
     expect(stderr).toBe('');
     expect(readFileSync(at('containerd/certs.d/registry.example.com/hosts.toml'), 'utf8')).toBe('theirs');
     rmSync(at('containerd/certs.d/registry.example.com'), { recursive: true });

@@ -5,15 +5,15 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SlipwayError } from '../../../src/base/errors.ts';
 import type { Finding } from '../../../src/checks/check.ts';
-import { completePath, keyComplaint } from '../../../src/cli/init/files.ts';
+import { completePath, privateKeyProblem } from '../../../src/cli/init/files.ts';
 import { type InitOptions, runInit } from '../../../src/cli/init/init.ts';
 import { keyId, type Probe, type ProbeResult } from '../../../src/cli/init/probe.ts';
-import { aborted, back } from '../../../src/cli/ask/person.ts';
+import { aborted, back } from '../../../src/cli/ask/prompter.ts';
 import { prompts } from '../../../src/cli/ask/prompts.ts';
 import { parseCluster } from '../../../src/config/parse.ts';
 import type { Facts } from '../../../src/facts/facts.ts';
 import { healthy } from '../preflight/hosts.ts';
-import { fakeIo, person, type Answers } from './io.ts';
+import { fakeIo, prompter, type Answers } from './io.ts';
 
 let directory: string;
 beforeEach(() => {
@@ -57,8 +57,8 @@ function hosts(results: Record<string, readonly ProbeResult[]> = {}): Probe & { 
 
 async function run(answers: Answers, { more = {}, probe = hosts() }: { more?: Partial<InitOptions>; probe?: Probe } = {}) {
   const io = fakeIo({ interactive: true, env: { HOME: directory, XDG_STATE_HOME: join(directory, 'state') } });
-  const questions = person(answers);
-  const code = await runInit(options(more), io, { person: questions, probe, judge: () => [] });
+  const questions = prompter(answers);
+  const code = await runInit(options(more), io, { prompter: questions, probe, judge: () => [] });
   expect(questions.unused()).toEqual([]);
   return { code, io, questions };
 }
@@ -66,7 +66,7 @@ async function run(answers: Answers, { more = {}, probe = hosts() }: { more?: Pa
 /** What the wizard asks at its end. */
 const SUMMARY = 'Is this the cluster';
 const BACKUP = 'Off-host backup destination:';
-const rows = ({ offered }: ReturnType<typeof person>) => offered.get('Is this the cluster that you want?')!.map(({ name }) => name);
+const rows = ({ offered }: ReturnType<typeof prompter>) => offered.get('Is this the cluster that you want?')!.map(({ name }) => name);
 
 describe('at a terminal', () => {
   test('three questions and a look at the proposals make a cluster of three hosts', async () => {
@@ -255,7 +255,7 @@ describe('at a terminal', () => {
   test('a path that cannot be checked is completed, and refused as a key', () => {
     symlinkSync('loop', join(directory, 'loop'));
     expect(completePath('~/lo', directory)).toEqual(['~/loop']);
-    expect(keyComplaint('~/loop', directory)).toBe('its symbolic links form a loop');
+    expect(privateKeyProblem('~/loop', directory)).toBe('its symbolic links form a loop');
   });
 
   test('flags answer their questions', async () => {
@@ -325,9 +325,11 @@ describe('at a terminal', () => {
         signal.addEventListener('abort', () => reject(new SlipwayError('interrupted', { code: 'ABORTED', category: 'aborted' })));
         queueMicrotask(() => io.interrupt());
       });
-    await expect(runInit(options(), io, { person: person({ 'Hosts:': ['10.0.0.11'] }), probe, judge: () => [] })).rejects.toMatchObject({
-      code: 'ABORTED',
-    });
+    await expect(runInit(options(), io, { prompter: prompter({ 'Hosts:': ['10.0.0.11'] }), probe, judge: () => [] })).rejects.toMatchObject(
+      {
+        code: 'ABORTED',
+      },
+    );
   });
 
   test('a file that is there is only replaced after a question', async () => {
@@ -347,7 +349,7 @@ describe('at a terminal', () => {
     const io = fakeIo({ interactive: true, env: { HOME: directory, XDG_STATE_HOME: directory } });
     const went: string[] = [];
     const exitCode = await runInit(options(), io, {
-      person: person({ 'Hosts:': ['10.0.0.11'], 'What now?': ['plan'] }),
+      prompter: prompter({ 'Hosts:': ['10.0.0.11'], 'What now?': ['plan'] }),
       probe: hosts(),
       judge: () => [...findings],
       next: { wanted, run: async (verb) => (went.push(verb), 2) },
@@ -361,7 +363,7 @@ describe('at a terminal', () => {
       throw aborted();
     };
     const left = runInit(options(), io, {
-      person: person({ 'Hosts:': ['10.0.0.11'], 'What now?': [leave] }),
+      prompter: prompter({ 'Hosts:': ['10.0.0.11'], 'What now?': [leave] }),
       probe: hosts(),
       judge: () => [],
       next: { wanted: undefined, run: async () => 0 },
@@ -549,7 +551,7 @@ describe('hosts that fail', () => {
     let waits = 0;
     const wait = async (): Promise<undefined> => void expect(++waits).toBe(1);
     await runInit(options(), io, {
-      person: { ...person({ ...two, '10.0.0.12: no answer yet': [decision] }), wait },
+      prompter: { ...prompter({ ...two, '10.0.0.12: no answer yet': [decision] }), wait },
       probe,
       judge: () => [],
     });
@@ -639,7 +641,7 @@ describe('hosts that fail', () => {
     const io = fakeIo({ interactive: true, env: { HOME: directory, XDG_STATE_HOME: directory } });
     const told: (string | undefined)[] = [];
     await runInit(options(), io, {
-      person: person({
+      prompter: prompter({
         'Hosts:': ['10.0.0.[11-13]'],
         '10.0.0.12, 10.0.0.13: what now?': ['secret'],
         'Password:': ['right-horse'],

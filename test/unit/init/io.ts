@@ -1,5 +1,5 @@
 import { Readable, Writable } from 'node:stream';
-import { type Back, type Choice, type Person } from '../../../src/cli/ask/person.ts';
+import { type Back, type Choice, type Prompter } from '../../../src/cli/ask/prompter.ts';
 import type { Io } from '../../../src/cli/io.ts';
 import { guarded } from '../../../src/cli/writer.ts';
 
@@ -49,7 +49,7 @@ type Answer = string | boolean | readonly string[] | Back | (() => never);
 export type Answers = Record<string, readonly Answer[]>;
 
 /** Answers like a person at the terminal: refuses what `check` refuses, and choices that are not there. Every answer must be asked for. */
-export function person(answers: Answers): Person & { asked: string[]; offered: Map<string, readonly Choice[]>; unused(): string[] } {
+export function prompter(answers: Answers): Prompter & { asked: string[]; offered: Map<string, readonly Choice[]>; unused(): string[] } {
   const left = new Map(Object.entries(answers).map(([question, list]) => [question, [...list]]));
   const asked: string[] = [];
   const offered = new Map<string, readonly Choice[]>();

@@ -8,7 +8,7 @@ import { networkText } from '../../../src/cli/result/network-report.ts';
 import { painter } from '../../../src/cli/style.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { normalise } from '../../../src/phases/context/normalise.ts';
+import { normalize } from '../../../src/phases/context/normalize.ts';
 import { networkReport, type NetworkReport } from '../../../src/verbs/verify-network.ts';
 import { contextOf } from '../phases/context.ts';
 import { healthy } from '../preflight/hosts.ts';
@@ -42,7 +42,7 @@ function large(workers: number): Context {
   });
   const context = contextOf('', grow);
   const facts = Object.fromEntries(context.cluster.hosts.map(({ name, address }) => [name, healthy(name, address)]));
-  return { ...context, ...normalise(context.cluster, facts) };
+  return { ...context, ...normalize(context.cluster, facts) };
 }
 
 const text = (made: NetworkReport): string => networkText(made, painter(false));

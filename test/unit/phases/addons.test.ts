@@ -1,20 +1,24 @@
 import { describe, expect, test } from '@jest/globals';
-import { execa } from 'execa';
 import { parseAllDocuments } from 'yaml';
 import { apply } from '../../../playbooks/apply.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
-import type { ScriptAction, Step } from '../../../src/engine/step.ts';
+import type { LocalAction, Step } from '../../../src/engine/step.ts';
 import { declarations } from '../../../src/components/declare.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { addons } from '../../../src/phases/addons.ts';
+import { builtIns, textOf } from '../../../src/phases/addons/built-in.ts';
+import type { ApplyParameters } from '../../../src/phases/addons/tasks.ts';
 import { runtime } from '../../../src/phases/runtime.ts';
-import { contextOf, only, statesAfter, stuck } from './context.ts';
+import { builtInSets, stateAfter } from '../../helpers/addon-state.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
+import { contextOf, only, stuck } from './context.ts';
 import { installed } from './installed.ts';
 
 const ON = '  addons: { metricsServer: true }';
 const planOf = (spec: string, states: Readonly<Record<string, HostState>> = {}): readonly Step[] =>
   makePlan(only(addons), { ...contextOf(spec), states }, states).steps;
+const digestOf = ({ action }: Step): string => ((action as LocalAction).parameters as ApplyParameters).digest;
 const words = (steps: readonly Step[]): string[] => steps.map((step) => step.summary);
 
 describe('CoreDNS', () => {
@@ -37,10 +41,8 @@ describe('CoreDNS', () => {
         deaf.includes(name) ? { ...own, resolvConf: { ...own.resolvConf, nameservers: [] } } : own,
       ]),
     );
-    const [manifest] = declarations({ ...whole, facts }, whole.cluster.hosts[0]!).flatMap(({ component, declaration }) =>
-      component.name === 'coredns' ? declaration.manifests! : [],
-    );
-    const objects = parseAllDocuments(whole.render(manifest!.template, manifest!.data)).map((document) => document.toJS() as Rendered);
+    const { template: manifest } = builtIns({ ...whole, facts }).find(({ addon }) => addon.name === 'coredns')!;
+    const objects = parseAllDocuments(textOf(whole, manifest)).map((document) => document.toJS() as Rendered);
     const of = (kind: string): Rendered => objects.find((object) => object.kind === kind)!;
     const { replicas, strategy, template } = of('Deployment').spec;
     const { affinity = {}, topologySpreadConstraints } = template.spec;
@@ -199,16 +201,19 @@ describe('metrics-server', () => {
 
   test('is removed when the field is gone, and only then', () => {
     const { context, states } = installed(contextOf(ON));
-    expect(makePlan(only(addons), context, states).steps).toEqual([]);
-    const [, remove, ...rest] = makePlan(only(addons), { ...context, cluster: contextOf().cluster }, states).steps;
-    expect([remove!.summary, rest]).toEqual(['remove metrics-server', []]);
-    const { script } = remove!.action as ScriptAction;
-    expect(script).toMatch(
-      /kubectl .* delete .*,secrets -A -l app.kubernetes.io\/managed-by=slipway,app.kubernetes.io\/name=metrics-server /,
-    );
-    expect(script).toContain('rm -f /etc/kubernetes/pki/metrics-server.crt /etc/kubernetes/pki/metrics-server.key');
-    const bare = statesAfter(planOf(''), { 'cp-1': emptyState });
-    expect(planOf('', bare)).toEqual([]);
+    const applied = { ...context, addonState: stateAfter(builtInSets(context)) };
+    expect(makePlan(only(addons), applied, states).steps).toEqual([]);
+    const { steps } = makePlan(only(addons), { ...applied, cluster: contextOf().cluster }, states);
+    expect(words(steps).slice(1)).toEqual(['remove metrics-server-tls', 'remove metrics-server']);
+    expect(steps.flatMap(({ deletes = [] }) => deletes)).toContainEqual({ what: 'Secret kube-system/metrics-server' });
+    const files = ['/etc/kubernetes/pki/metrics-server.crt', '/etc/kubernetes/pki/metrics-server.key'];
+    expect(steps[1]!.action).toMatchObject({ parameters: { files } });
+  });
+
+  test('is removed, unlike CoreDNS, which stays unmanaged', () => {
+    const { context, states } = installed(contextOf());
+    const { cluster } = contextOf('  addons: { coredns: false }');
+    expect(makePlan(only(addons), { ...context, cluster, addonState: stateAfter(builtInSets(context)) }, states).steps).toEqual([]);
   });
 
   test('is applied by the control plane that has its certificate, though another one asks the API', () => {
@@ -216,18 +221,13 @@ describe('metrics-server', () => {
       ...cluster,
       hosts: cluster.hosts.map((host) => (host.name === 'w-1' ? { ...host, roles: ['control-plane', 'etcd'] } : host)),
     }));
-    const states = { 'w-1': { ...emptyState, probes: { nodes: 'ready w-1 True' } } };
+    const states = { 'w-1': { ...emptyState, probes: { nodes: nodesProbe('ready w-1 True') } } };
     const { steps } = makePlan(apply, { ...both, states }, states);
     const applied = steps.filter(({ phase, lane }) => phase === 'addons' && lane === 'api').map(({ id }) => id);
     expect(applied).toEqual(
       expect.arrayContaining(['w-1/addons/api', 'w-1/addons/coredns', 'cp-1/addons/api', 'cp-1/addons/metrics-server']),
     );
     expect(applied).not.toContain('cp-1/addons/coredns');
-  });
-
-  test('is removed by text that a POSIX shell can read', async () => {
-    const [, remove] = planOf('', statesAfter(planOf(ON), {}));
-    await execa('sh', ['-n'], { input: (remove!.action as ScriptAction).script });
   });
 
   test('checks the kubelets’ certificates, and runs with nothing that it does not need', () => {
@@ -253,10 +253,6 @@ describe('metrics-server', () => {
 
   test('shows the API server a certificate of the cluster, which is renewed with its Secret', () => {
     const given = planOf(ON).find(({ summary: text }) => text === 'give metrics-server its certificate')!;
-    const { script, done } = given.action as ScriptAction;
-    expect(script).toContain('tls.key: "$(base64 -w0 /etc/kubernetes/pki/metrics-server.key)"');
-    expect(script).toContain('caBundle: "$(base64 -w0 /etc/kubernetes/pki/ca.crt)"');
-    expect(script).not.toContain('insecure');
     expect(makePlan(apply, contextOf(ON), {}).steps.find(({ id }) => id === given.id)!.needs).toEqual(
       expect.arrayContaining(['key', 'crt'].map((end) => `cp-1/metrics-server/file/etc/kubernetes/pki/metrics-server.${end}`)),
     );
@@ -269,7 +265,7 @@ describe('metrics-server', () => {
       },
     };
     const renewed = makePlan(only(addons), later, {}).steps.find(({ id }) => id === given.id)!;
-    expect((renewed.action as ScriptAction).done!.lines[0]).not.toBe(done!.lines[0]);
+    expect(digestOf(renewed)).not.toBe(digestOf(given));
     // It is no other wish, in the form in which a host remembers one.
     expect([given.wanted, renewed.wanted]).toEqual([expect.stringMatching(/^[0-9a-f]{16}$/), given.wanted]);
     const declared = (name: string): string[] => {
@@ -282,13 +278,14 @@ describe('metrics-server', () => {
   });
 
   test('gets the certificate of another control plane when the one that had it is gone', () => {
-    const context = contextOf(ON);
-    const recorded = (certificates: object): string => {
-      const inventory = { ...context.inventory, certificates } as Context['inventory'];
-      const given = makePlan(only(addons), { ...context, inventory }, {}).steps.find(({ id }) => id.endsWith('/metrics-server-tls'))!;
-      return (given.action as ScriptAction).done!.lines[0]!;
+    const digestOn = (name: string): string => {
+      const context = contextOf(ON, (cluster) => ({
+        ...cluster,
+        hosts: cluster.hosts.filter((host) => host.name === name).map((host) => ({ ...host, roles: ['control-plane', 'etcd', 'worker'] })),
+      }));
+      return builtInSets(context).find((set) => set.name === 'metrics-server-tls')!.digest;
     };
-    expect(recorded({ 'cp-0/metrics-server': { generation: 1 } })).not.toBe(recorded({}));
+    expect(digestOn('w-1')).not.toBe(digestOn('cp-1'));
   });
 
   test('may ask every kubelet from every node', () => {

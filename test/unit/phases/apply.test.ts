@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
-import { components } from '../../../src/components/index.ts';
+import { componentsOf } from '../../../src/components/index.ts';
 import { waitsFor } from '../../../src/engine/order.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { COMPONENT_NAMES } from '../../../src/config/component-names.ts';
@@ -85,10 +85,10 @@ describe('the plan of apply', () => {
     expect([...before].filter((id) => /^(w-|cp-1\/(kubelet|containerd)\/)/.test(id))).toEqual([]);
   });
 
-  test('in a cluster that runs, starts flanneld beside a new kubelet, and kube-proxy when that is up', () => {
+  test('in a cluster that runs, starts flanneld and kube-proxy when the new kubelet is up', () => {
     const { context, states } = installed(contextOf());
     const { 'w-1': _, ...others } = states;
-    const order = ['kubelet/unit', 'flanneld/unit', 'kubelet/up', 'kube-proxy/unit'].map((step) => `w-1/${step}`);
+    const order = ['kubelet/unit', 'kubelet/up', 'flanneld/unit', 'kube-proxy/unit'].map((step) => `w-1/${step}`);
     const ids = planOf({ context: { ...context, states: others }, states: others }).map(({ id }) => id);
     expect(ids.filter((id) => order.includes(id))).toEqual(order);
   });
@@ -98,17 +98,6 @@ describe('the plan of apply', () => {
     expect(steps.flatMap(({ host, action }) => (host === 'w-1' && action.kind === 'artefact' ? [action.name] : [])).join(' ')).toBe(
       'containerd runc cni-plugins image-pause kubelet image-coredns flanneld kube-proxy kube-router crictl',
     );
-  });
-
-  test('has flanneld begin before anything of kube-proxy, whose bytes come later', () => {
-    const order = (steps: readonly Step[]): string[] => [
-      ...new Set(steps.flatMap(({ id }) => /^w-1\/(flanneld\/(?:unit|begun)$|kube-proxy)/.exec(id)?.[1] ?? [])),
-    ];
-    const wanted = ['flanneld/unit', 'flanneld/begun', 'kube-proxy'];
-    expect(order(planOf({ context: contextOf(), states: {} }))).toEqual(wanted);
-    const { context, states } = installed(contextOf());
-    const { 'w-1': _, ...others } = states;
-    expect(order(planOf({ context: { ...context, states: others }, states: others }))).toEqual(wanted);
   });
 
   test('notes kernel parameters before the first start of kube-proxy, also when an earlier run has written its unit', () => {
@@ -183,7 +172,7 @@ describe('components', () => {
 
   test('own every file that they write, so that gathering sees it', () => {
     const context = contextOf();
-    const owned = components.flatMap(({ ownedPaths: owns, sharedPaths: fills = [] }) => [...owns, ...fills]);
+    const owned = componentsOf(contextOf()).flatMap(({ ownedPaths: owns, sharedPaths: fills = [] }) => [...owns, ...fills]);
     const host = context.cluster.hosts[0]!;
     for (const { declaration } of declarations(context, host)) {
       const paths = [

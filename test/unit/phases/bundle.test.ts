@@ -2,18 +2,18 @@ import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { repair } from '../../../playbooks/repair.ts';
 import { contentDigest } from '../../../src/artifacts/digest.ts';
-import type { LockedArtefact } from '../../../src/artifacts/types.ts';
+import type { LockedArtifact } from '../../../src/artifacts/types.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { artefactsToFetch, type FetchParameters } from '../../../src/phases/fetch-artifacts.ts';
-import { checkBundle } from '../../../src/verbs/guards/bundle.ts';
+import { artifactsToFetch, type FetchParameters } from '../../../src/phases/fetch-artifacts.ts';
+import { checkBundle } from '../../../src/checks/guards/bundle.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { contextOf, statesAfter } from './context.ts';
 import { installed } from './installed.ts';
 
-const packages: LockedArtefact = {
+const packages: LockedArtifact = {
   name: 'packages-debian-12',
   version: '2.6.12-1-deb12u4-0a1b2c3d',
   arch: 'amd64',
@@ -26,7 +26,7 @@ const installations = (steps: readonly Step[]) =>
   steps.filter(({ action }) => action.kind === 'package' && action.names.includes('haproxy'));
 const fetched = (steps: readonly Step[]) =>
   steps.flatMap(({ action }) =>
-    action.kind === 'local' && action.task === 'fetch' ? (action.parameters as FetchParameters).artefacts : [],
+    action.kind === 'local' && action.task === 'fetch' ? (action.parameters as FetchParameters).artifacts : [],
   );
 
 describe('packages of a bundle', () => {
@@ -48,7 +48,7 @@ describe('packages of a bundle', () => {
     ]);
   });
 
-  test.each<[string, LockedArtefact[]]>([
+  test.each<[string, LockedArtifact[]]>([
     ['another release', [{ ...packages, name: 'packages-debian-11' }]],
     ['another processor', [{ ...packages, arch: 'arm64' }]],
     ['something else', [{ ...packages, files: { 'socat.deb': 'a'.repeat(64) } }]],
@@ -74,12 +74,12 @@ describe('packages of a bundle', () => {
   test('are warned of where it lacks one, and where it is gone', async () => {
     const { context, states } = installed(contextOf());
     const lost = { ...states, 'w-1': { ...states['w-1']!, commands: states['w-1']!.commands.filter((name) => name !== 'haproxy') } };
-    const warnings = async (found: LockedArtefact[]): Promise<string[]> => {
+    const warnings = async (found: LockedArtifact[]): Promise<string[]> => {
       const said: string[] = [];
       const open = { bundle: { path: 'a.bundle' }, emit: ({ message }: { message: string }) => said.push(message) };
-      const artefacts = { ...lost['w-1'].artefacts, [`${packages.name}/${packages.version}`]: contentDigest(found[0]?.files ?? {}) };
+      const artifacts = { ...lost['w-1'].artifacts, [`${packages.name}/${packages.version}`]: contentDigest(found[0]?.files ?? {}) };
       await checkBundle(
-        { ...context, packages: found, states: { ...lost, 'w-1': { ...lost['w-1'], artefacts } } },
+        { ...context, packages: found, states: { ...lost, 'w-1': { ...lost['w-1'], artifacts } } },
         open as unknown as OpenCluster,
       );
       return said;
@@ -93,10 +93,10 @@ describe('packages of a bundle', () => {
   test('and binaries that only a pending change needs are not asked for by a repair', () => {
     const { states } = installed(contextOf());
     const pending = { ...installed(contextOf('  addons: { metricsServer: true }')).context, states };
-    expect(artefactsToFetch(pending).map(({ name }) => name)).toEqual(['image-metrics-server']);
-    expect(artefactsToFetch({ ...pending, keepsSpecifications: true })).toEqual([]);
-    const lost = { ...states, 'w-1': { ...states['w-1']!, artefacts: {} } };
-    expect(artefactsToFetch({ ...pending, states: lost, keepsSpecifications: true }).map(({ name }) => name)).toContain('kubelet');
+    expect(artifactsToFetch(pending).map(({ name }) => name)).toEqual(['image-metrics-server']);
+    expect(artifactsToFetch({ ...pending, intent: { verb: 'repair' } })).toEqual([]);
+    const lost = { ...states, 'w-1': { ...states['w-1']!, artifacts: {} } };
+    expect(artifactsToFetch({ ...pending, states: lost, intent: { verb: 'repair' } }).map(({ name }) => name)).toContain('kubelet');
   });
 
   test('are not sent again once they are installed', () => {

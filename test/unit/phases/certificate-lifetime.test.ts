@@ -38,7 +38,7 @@ describe('one-year certificates', () => {
   });
 
   test('are not drift', () => {
-    expect(issued(stepsOf({ ...having(300), keepsSpecifications: true }, repair))).toEqual([]);
+    expect(issued(stepsOf({ ...having(300), intent: { verb: 'repair' } }, repair))).toEqual([]);
   });
 
   test('stay with certificateDays: 365', () => {
@@ -66,7 +66,7 @@ describe('pki.certificateDays', () => {
         return [name, { ...state, probes: { ...state.probes, [RUNNING_PROBE.name]: running } }];
       }),
     );
-    const context: Context = { ...from, states, upgrading: { force: false, timeout: 1, back } };
+    const context: Context = { ...from, states, intent: { verb: 'upgrade', upgrade: { force: false, timeout: 1, back } } };
     return context.cluster.hosts
       .filter((host) => certificatesOf(context, host).every((spec) => !certificateState(context, host, spec).current))
       .map(({ name }) => name);

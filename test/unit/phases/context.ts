@@ -1,11 +1,12 @@
 import { apply } from '../../../playbooks/apply.ts';
-import { componentVersions } from '../../../src/artifacts/catalogue.ts';
+import { componentVersions } from '../../../src/artifacts/catalog.ts';
+import { providers } from '../../../src/providers/index.ts';
 import { loadTemplates } from '../../../src/verbs/open/templates.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
 import type { Phase, Playbook } from '../../../src/engine/phase.ts';
 import { OPERATOR, type Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { normalise } from '../../../src/phases/context/normalise.ts';
+import { normalize } from '../../../src/phases/context/normalize.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { clusterOf, healthy, hosts } from '../preflight/hosts.ts';
 
@@ -16,9 +17,11 @@ const render = loadTemplates();
 /** What phases plan from on three fresh hosts; `spec` is added to the cluster file. */
 export function contextOf(spec = '', change: (cluster: Cluster) => Cluster = (cluster) => cluster): Context {
   const facts = Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, healthy(name, address)]));
-  const settled = normalise(change(clusterOf(spec)), facts);
+  const settled = normalize(change(clusterOf(spec)), facts);
   return {
+    intent: { verb: 'apply' },
     cluster: settled.cluster,
+    providers,
     facts: settled.facts,
     states: {},
     versions: componentVersions(settled.cluster.kubernetes.version),

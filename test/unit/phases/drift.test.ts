@@ -1,12 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { repair } from '../../../playbooks/repair.ts';
-import { sha256Of } from '../../../src/base/digest.ts';
 import { TIMER_FILE } from '../../../src/components/backup.ts';
-import { CNI_CONFIG } from '../../../src/components/cni.ts';
-import { etcdStore, SUBNET_FILE } from '../../../src/components/flanneld.ts';
+import { CNI_CONFIG } from '../../../src/providers/network/flannel/cni-config.ts';
+import { etcdStore, SUBNET_FILE } from '../../../src/providers/network/flannel/flanneld.ts';
 import type { Host } from '../../../src/config/cluster.ts';
-import { parseManifests } from '../../../src/config/manifests.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import { reconnect } from '../../../src/phases/reconnect.ts';
@@ -16,7 +14,10 @@ import type { Context } from '../../../src/phases/context/context.ts';
 import { certificatesOf } from '../../../src/phases/issue-certificates.ts';
 import type { CertificateSpec } from '../../../src/pki/types.ts';
 import { driftOf } from '../../../src/verbs/drift.ts';
-import { DAEMON_FILES_PROBE } from '../../../src/view/daemon-files.ts';
+import { DAEMON_FILES } from '../../../src/view/daemon-files.ts';
+import { membersProbe } from '../../helpers/member-lines.ts';
+import { editNodes, nodesProbe } from '../../helpers/node-lines.ts';
+import { builtInSets, liveOf, manifestsOf, stateAfter, userAddon } from '../../helpers/addon-state.ts';
 import { contextOf, statesAfter } from './context.ts';
 import { digest, installed } from './installed.ts';
 
@@ -45,6 +46,8 @@ const without =
   (path: string): Change =>
   (state) => ({ ...state, files: Object.fromEntries(Object.entries(state.files).filter(([name]) => name !== path)) });
 
+const NOTE = manifestsOf('apiVersion: v1\nkind: ConfigMap\nmetadata: { name: a }\n');
+
 describe('drift', () => {
   test('is not there on hosts as they were left', () => {
     expect(drift(cluster({}))).toEqual([]);
@@ -61,7 +64,7 @@ describe('drift', () => {
   });
 
   test('is not the user and the directories of a role that a host is to get', () => {
-    const members = 'data\nmember, 1abc, started, cp-1, https://10.0.0.11:2380, x, false';
+    const members = membersProbe('data\nmember, 1abc, started, cp-1, https://10.0.0.11:2380, x, false');
     const { cluster: before, ...rest } = cluster({ hosts: { 'cp-1': (state) => ({ ...state, probes: { ...state.probes, members } }) } });
     const hosts = before.hosts.map((host): Host => (host.name === 'w-1' ? { ...host, roles: ['control-plane', 'etcd'] } : host));
     expect(drift({ ...rest, cluster: { ...before, hosts } }).filter((line) => /\/(user|directory)/.test(line))).toEqual([]);
@@ -73,10 +76,8 @@ describe('drift', () => {
   });
 
   test('is never the deletion of what has left your manifests, though the same was done before', () => {
-    const stale = '{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a"}}';
-    const listing: Change = (state) => ({ ...state, probes: { ...state.probes, objects: `${state.probes['objects']}\n${stale}` } });
-    const manifests = parseManifests([]);
-    const first = { ...cluster({ hosts: { 'cp-1': listing } }), manifests };
+    const before = cluster({});
+    const first = { ...before, userAddons: [], addonState: stateAfter([...builtInSets(before), NOTE]) };
     const { steps } = makePlan(apply, first, first.states);
     expect(steps.map(({ id }) => id)).toEqual(['cp-1/user-manifests/prune']);
     expect(drift({ ...first, states: statesAfter(steps, first.states) })).toEqual([]);
@@ -123,7 +124,7 @@ describe('drift', () => {
     const SOCKET = '/run/containerd/containerd.sock';
     const missing =
       (path: string): Change =>
-      (state) => ({ ...state, probes: { ...state.probes, [DAEMON_FILES_PROBE.name]: path } });
+      (state) => ({ ...state, probes: { ...state.probes, [DAEMON_FILES]: path } });
     const ids = (context: Context): string[] => stepsOf(context).map(({ id }) => id);
 
     test.each([
@@ -170,7 +171,10 @@ describe('drift', () => {
     });
 
     test('does not get in the way of a node that registers again', () => {
-      const told: Change = (state) => ({ ...state, probes: { ...state.probes, nodes: `${state.probes['nodes']!}\nunleased w-1 yes` } });
+      const told: Change = (state) => ({
+        ...state,
+        probes: { ...state.probes, nodes: nodesProbe(`${state.probes['nodes']!}\nunleased w-1 yes`) },
+      });
       const steps = stepsOf(cluster({ hosts: { 'cp-1': told, 'w-1': missing(SUBNET_FILE) } }));
       expect(steps.at(-1)).toMatchObject({ id: 'w-1/flanneld/remake', needs: ['w-1/nodes/register'] });
     });
@@ -178,7 +182,7 @@ describe('drift', () => {
     test('is a link without routes, unless there is no other node to lead to', () => {
       const told: Change = (state) => ({
         ...state,
-        probes: { ...state.probes, nodes: `${state.probes['nodes']!}\nready cp-1 True\nready w-1 True` },
+        probes: { ...state.probes, nodes: nodesProbe(`${state.probes['nodes']!}\nready cp-1 True\nready w-1 True`) },
       });
       const context = cluster({ hosts: { 'cp-1': told } });
       const own = context.facts['cp-1']!;
@@ -191,30 +195,22 @@ describe('drift', () => {
 
   test('is a Secret of ours that somebody deleted', () => {
     const then = '  addons: { metricsServer: true }';
-    const deleted: Change = (state) => ({
-      ...state,
-      probes: { ...state.probes, objects: state.probes['objects']!.replace('Secret/kube-system/metrics-server', '') },
-    });
-    expect(drift(cluster({ then }))).toEqual([]);
-    expect(stepsOf(cluster({ then, hosts: { 'cp-1': deleted } })).map(({ id }) => id)).toEqual(['cp-1/addons/metrics-server-tls']);
+    const context = cluster({ then });
+    expect(drift({ ...context, addonState: stateAfter(builtInSets(context)) })).toEqual([]);
+    const addonState = stateAfter(builtInSets(context), (live) => (live.kind === 'Secret' ? undefined : live));
+    expect(drift({ ...context, addonState })).toEqual(['cp-1/addons/metrics-server-tls: missing: Secret kube-system/metrics-server']);
   });
 
   test('is an object that somebody changed in the cluster, and what he changed is named', () => {
-    const owner = (manager: string, fields: object): string =>
-      `owner ${JSON.stringify({ manager, subresource: '', object: 'ConfigMap/kube-system/coredns', fields })}`;
     const labels = { 'f:metadata': { 'f:labels': { 'f:app.kubernetes.io/managed-by': {} } } };
-    const edited = [owner('slipway-coredns', labels), owner('kubectl-edit', { 'f:data': { 'f:Corefile': {} } })];
-    const context = cluster({
-      hosts: { 'cp-1': (state) => ({ ...state, probes: { ...state.probes, objects: [state.probes['objects'], ...edited].join('\n') } }) },
-    });
-    expect(stepsOf(context).map(({ summary: words, reason, preview }) => [words, reason, preview?.includes('kubectl')])).toEqual([
-      [
-        'apply CoreDNS again, overwriting external changes: data.Corefile of ConfigMap kube-system/coredns',
-        'changed by kubectl-edit',
-        true,
-      ],
+    const owners = { 'slipway-coredns': labels, 'kubectl-edit': { 'f:data': { 'f:Corefile': {} } } };
+    const before = cluster({});
+    const isCorefile = ({ kind, metadata }: { kind: string; metadata: { name: string } }) =>
+      kind === 'ConfigMap' && metadata.name === 'coredns';
+    const context = { ...before, addonState: stateAfter(builtInSets(before), (live) => (isCorefile(live) ? liveOf(live, owners) : live)) };
+    expect(stepsOf(context).map(({ summary: words, reason }) => [words, reason])).toEqual([
+      ['apply CoreDNS again, overwriting external changes: data.Corefile of ConfigMap kube-system/coredns', 'changed by kubectl-edit'],
     ]);
-    expect(stepsOf(context)[0]!.action).toMatchObject({ script: expect.stringContaining('rollout restart deployment coredns;') });
     // With another wish in the cluster file it is for apply, which names it too.
     const both = {
       ...context,
@@ -292,7 +288,7 @@ describe('drift', () => {
   test('a replaced binary is delivered again, and what runs it is looked at', () => {
     const replaced: Change = (state) => ({
       ...state,
-      artefacts: Object.fromEntries(Object.entries(state.artefacts).filter(([name]) => !name.startsWith('kube-proxy/'))),
+      artifacts: Object.fromEntries(Object.entries(state.artifacts).filter(([name]) => !name.startsWith('kube-proxy/'))),
     });
     const ids = stepsOf(cluster({ hosts: { 'w-1': replaced } })).map(({ id }) => id);
     expect(ids.filter((id) => id.startsWith('w-1/'))).toEqual(['w-1/deliver-artifacts/kube-proxy', 'w-1/kube-proxy/unit']);
@@ -337,18 +333,27 @@ describe('drift', () => {
     const nodes = context.states['cp-1']!.probes['nodes']!;
     const states = {
       ...context.states,
-      'cp-1': { ...context.states['cp-1']!, probes: { ...context.states['cp-1']!.probes, nodes: nodes.replace(/.* w-1 .*\n?/g, '') } },
+      'cp-1': {
+        ...context.states['cp-1']!,
+        probes: { ...context.states['cp-1']!.probes, nodes: editNodes(nodes, (lines) => lines.replace(/.* w-1 .*\n?/g, '')) },
+      },
     };
     expect(stepsOf({ ...context, states }).map(({ host }) => host)).not.toContain('w-1');
   });
 
   test('a node that is gone from the API is registered again', () => {
-    const gone: Change = (state) => ({ ...state, probes: { ...state.probes, nodes: state.probes['nodes']!.replace(/.* w-1 .*\n?/g, '') } });
+    const gone: Change = (state) => ({
+      ...state,
+      probes: { ...state.probes, nodes: editNodes(state.probes['nodes'], (lines) => lines.replace(/.* w-1 .*\n?/g, '')) },
+    });
     expect(stepsOf(cluster({ hosts: { 'cp-1': gone } })).map(({ id }) => id)).toEqual(['w-1/nodes/register', 'cp-1/nodes/w-1/again']);
   });
 
   test('a node that was deleted and is back without its lease is registered again', () => {
-    const bare: Change = (state) => ({ ...state, probes: { ...state.probes, nodes: `${state.probes['nodes']!}\nunleased w-1 yes` } });
+    const bare: Change = (state) => ({
+      ...state,
+      probes: { ...state.probes, nodes: nodesProbe(`${state.probes['nodes']!}\nunleased w-1 yes`) },
+    });
     expect(stepsOf(cluster({ hosts: { 'cp-1': bare } })).map(({ id }) => id)).toEqual(['w-1/nodes/register']);
     // In etcd nobody deletes it with the node.
     expect(stepsOf(cluster({ then: '  network: { flannel: { store: etcd } }', hosts: { 'cp-1': bare } }))).toEqual([]);
@@ -358,7 +363,10 @@ describe('drift', () => {
 
   test('a node that is back with another part of the pod network than its bridge has is registered again', () => {
     const repairs = (podCidr: string): string[] => {
-      const told: Change = (state) => ({ ...state, probes: { ...state.probes, nodes: `${state.probes['nodes']!}\npods w-1 ${podCidr}` } });
+      const told: Change = (state) => ({
+        ...state,
+        probes: { ...state.probes, nodes: nodesProbe(`${state.probes['nodes']!}\npods w-1 ${podCidr}`) },
+      });
       const context = cluster({ hosts: { 'cp-1': told } });
       const facts = context.facts['w-1']!;
       const bridge = { name: 'cni0', mac: '', mtu: 1450, up: true, addresses: [{ address: '10.244.1.1', prefix: 24 }] };
@@ -382,7 +390,7 @@ describe('drift', () => {
       (state) => ({
         ...state,
         recorded: Object.fromEntries(Object.entries(state.recorded).filter(([id]) => !id.includes('/nodes/'))),
-        probes: { ...state.probes, [probe]: change(state.probes[probe]!) },
+        probes: { ...state.probes, [probe]: probe === 'nodes' ? editNodes(state.probes[probe], change) : change(state.probes[probe]!) },
       });
     const lacking = (lines: RegExp): Change => told('nodes', (text) => text.replace(lines, ''));
     const summaries = (hosts: Record<string, Change>): string[] => stepsOf(cluster({ hosts })).map(({ summary }) => summary);
@@ -426,10 +434,13 @@ describe('drift', () => {
     });
 
     test('is an object of your manifests that was deleted, while their files are the same', () => {
-      const manifests = parseManifests([{ path: 'a.yaml', text: 'apiVersion: v1\nkind: ConfigMap\nmetadata: { name: a }\n' }]);
-      const after = (applied: string): string[] =>
-        drift({ ...cluster({ hosts: { 'cp-1': told('objects', (text) => `${text}\nmanifests ${sha256Of(applied)}`) } }), manifests });
-      expect(after(manifests.text)).toEqual(['cp-1/user-manifests/apply: missing: object v1 ConfigMap /a']);
+      const before = cluster({});
+      const after = (applied: string): string[] => {
+        const sets = [...builtInSets(before), { ...NOTE, digest: applied }];
+        const addonState = stateAfter(sets, (live) => (live.metadata.name === 'a' ? undefined : live));
+        return drift({ ...before, userAddons: [userAddon(NOTE)], addonState });
+      };
+      expect(after(NOTE.digest)).toEqual(['cp-1/user-manifests/apply: missing: ConfigMap a']);
       expect(after('another text')).toEqual([]);
     });
   });
@@ -438,12 +449,12 @@ describe('drift', () => {
     const wanting = (hosts: Record<string, Change> = {}): Context => ({
       ...cluster({ hosts }),
       cluster: contextOf('  api: { certSANs: [api.example.com] }').cluster,
-      keepsSpecifications: true,
+      intent: { verb: 'repair' },
     });
     const issued = (context: Context): string[] => stepsOf(context).flatMap(({ host, summary }) => (host === 'operator' ? [summary] : []));
 
     test('is not that name', () => {
-      const context = { ...wanting(), keepsSpecifications: undefined };
+      const context = { ...wanting(), intent: { verb: 'apply' } };
       expect(driftOf({ context, states: context.states, stamps: {} })).toMatchObject({ drift: [], pending: 2 });
       expect(pending(wanting())).toBe(2);
     });

@@ -6,17 +6,18 @@ import { emptyState } from '../../../src/engine/state.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { finalBackupStep } from '../../../src/phases/reset/final-backup.ts';
-import { OURS_PROBE } from '../../../src/phases/reset/scripts.ts';
-import { warnOfNoFinalBackup } from '../../../src/verbs/guards/giving-back.ts';
+import { INSTALLED_PROBE } from '../../../src/phases/reset/scripts.ts';
+import { warnOfNoFinalBackup } from '../../../src/checks/guards/uninstall.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
+import { membersProbe } from '../../helpers/member-lines.ts';
 import { contextOf } from './context.ts';
 
-const RUNNING = 'data\nmember, abc, started, cp-1, https://10.0.0.11:2380, x, false';
+const RUNNING = membersProbe('data\nmember, abc, started, cp-1, https://10.0.0.11:2380, x, false');
 
 function resetting(members: string, more: Partial<Context> = {}): { steps: readonly Step[]; warnings: EngineEvent[] } {
   const stateOf = (name: string) => ({
     ...emptyState,
-    probes: { [OURS_PROBE.name]: 'path /opt/slipway', [MEMBERS_PROBE.name]: name === 'cp-1' ? members : '' },
+    probes: { [INSTALLED_PROBE.name]: 'path /opt/slipway', [MEMBERS_PROBE.name]: name === 'cp-1' ? members : '' },
   });
   const states = Object.fromEntries(contextOf().cluster.hosts.map(({ name }) => [name, stateOf(name)]));
   const context = { ...contextOf(), clusterId: 'a'.repeat(32), states, ...more };

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
-import { MIRRORS_PROBE } from '../../../src/components/containerd.ts';
+import { MIRRORS_PROBE } from '../../../src/providers/runtime/containerd/containerd.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { contextOf } from './context.ts';
 import { installed } from './installed.ts';

@@ -3,8 +3,10 @@ import { apply } from '../../../playbooks/apply.ts';
 import { parseCluster } from '../../../src/config/parse.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { gather, type GatherOptions } from '../../../src/phases/context/gather.ts';
+import { providers } from '../../../src/providers/index.ts';
 import { loadTemplates } from '../../../src/verbs/open/templates.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { scriptedHost } from '../../helpers/scripted-host.ts';
 import { output } from '../facts/fixture.ts';
 
@@ -21,6 +23,7 @@ async function read(size: number, { probes = '', ...whom }: Pick<GatherOptions, 
   const network = { podCidr: '10.128.0.0/14', nodeCidrs: ['10.86.0.0/16'] };
   const scripts: { host: string; script: string }[] = [];
   const gathered = await gather({
+    providers,
     ...whom,
     cluster: parseCluster(JSON.stringify({ spec: { network, hosts } }), 'cluster.yaml').cluster,
     runner: async ({ name, address }) =>
@@ -62,7 +65,7 @@ test('ten times the hosts are no more than ten times the plan: nothing is said o
 });
 
 test('for one more worker, it and one control plane are read', async () => {
-  const probes = `@probe ${NODES_PROBE.name}\n ready h-1 True\n version h-1 v1.36.3\n`;
+  const probes = `@probe ${NODES_PROBE.name}\n ${nodesProbe('ready h-1 True\nversion h-1 v1.36.3').replace('\n', '\n ')}\n`;
   const { scripts } = await read(300, { limit: ['h-300'], reach: { beside: 'observer' }, probes });
   expect(scripts.map(({ host }) => host).sort()).toEqual(['h-1', 'h-300']);
 });

@@ -6,6 +6,8 @@ import { wantedVersions } from '../../../src/phases/context/versions.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
+import { editMembers, membersProbe } from '../../helpers/member-lines.ts';
+import { editNodes, nodesProbe } from '../../helpers/node-lines.ts';
 import { contextOf, statesAfter } from './context.ts';
 import { installed } from './installed.ts';
 
@@ -17,13 +19,13 @@ export function going(from: string, to: string, ...[spec = '', change]: Paramete
   const address = context.cluster.hosts[0]!.privateAddress!;
   const nodes = context.cluster.hosts.map(({ name }) => `ready ${name} True\nversion ${name} v${from}`).join('\n');
   const told: Record<string, string> = {
-    [NODES_PROBE.name]: `${states['cp-1']!.probes[NODES_PROBE.name]}\n${nodes}`,
-    [MEMBERS_PROBE.name]: `data\nmember, 1abc, started, cp-1, https://${address}:2380, https://${address}:2379, false`,
+    [NODES_PROBE.name]: nodesProbe(`${states['cp-1']!.probes[NODES_PROBE.name]}\n${nodes}`),
+    [MEMBERS_PROBE.name]: membersProbe(`data\nmember, 1abc, started, cp-1, https://${address}:2380, https://${address}:2379, false`),
   };
   const all = {
     ...context,
     lock: { version: 1 as const, artifacts: [...before.lock.artifacts, ...context.lock.artifacts] },
-    upgrading: { force: false, timeout: 300 },
+    intent: { verb: 'upgrade', upgrade: { force: false, timeout: 300 } },
     states: Object.fromEntries(
       Object.entries(states).map(([name, state]) => {
         const running = `runs kubelet ${from}${name === 'cp-1' ? `\nruns kube-apiserver ${from}\nruns etcd ${before.versions.etcd}` : ''}`;
@@ -51,6 +53,8 @@ export function stoppedHalfway(from: string, to: string): Record<string, HostSta
 /** The same, where a host answers a probe otherwise. */
 export function telling(context: Context, [host, { name }]: [string, { name: string }], change: (told: string) => string): Context {
   const state = context.states[host]!;
-  const probes = { ...state.probes, [name]: change(state.probes[name] ?? '') };
+  const output = state.probes[name] ?? '';
+  const edit = { [NODES_PROBE.name]: editNodes, [MEMBERS_PROBE.name]: editMembers }[name];
+  const probes = { ...state.probes, [name]: edit ? edit(output, change) : change(output) };
   return { ...context, states: { ...context.states, [host]: { ...state, probes } } };
 }

@@ -1,4 +1,4 @@
-import { artefactsFor } from '../../../src/artifacts/catalogue.ts';
+import { artifactsFor } from '../../../src/artifacts/catalog.ts';
 import { declarations } from '../../../src/components/declare.ts';
 import type { HostState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
@@ -53,8 +53,8 @@ function install(fresh: Context): { context: Context; states: Record<string, Hos
     },
     lock: {
       version: 1,
-      artifacts: artefactsFor({ kubernetesVersion: fresh.versions.kubernetes, arch: 'amd64' }).map(({ files, ...artefact }) => ({
-        ...artefact,
+      artifacts: artifactsFor({ kubernetesVersion: fresh.versions.kubernetes, arch: 'amd64' }).map(({ files, ...artifact }) => ({
+        ...artifact,
         source: 'test',
         files: Object.fromEntries(files.map((file) => [file, digest('4')])),
       })),

@@ -6,8 +6,10 @@ import type { EngineEvent } from '../../../src/engine/events.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { leftUnlabelled } from '../../../src/phases/nodes.ts';
+import { nodesLeftUnlabeled } from '../../../src/phases/node-settings.ts';
 import { gather, hostsToRead, type GatherOptions } from '../../../src/phases/context/gather.ts';
+import { providers } from '../../../src/providers/index.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { scriptedHost } from '../../helpers/scripted-host.ts';
 import { output } from '../facts/fixture.ts';
 import { clusterOf } from '../preflight/hosts.ts';
@@ -43,7 +45,7 @@ describe('a limited plan', () => {
   test('fetches for these hosts only', () => {
     const fetched = (context: Context): number =>
       stepsOf(context).flatMap(({ action }) =>
-        action.kind === 'local' && action.task === 'fetch' ? (action.parameters as { artefacts: unknown[] }).artefacts : [],
+        action.kind === 'local' && action.task === 'fetch' ? (action.parameters as { artifacts: unknown[] }).artifacts : [],
       ).length;
     expect(fetched(limited(['w-1']))).toBeLessThan(fetched(contextOf()));
   });
@@ -56,11 +58,11 @@ describe('a limited plan', () => {
   });
 
   test('knows which nodes it leaves without labels', () => {
-    expect(leftUnlabelled(limited(['w-1']))).toEqual(['w-1']);
-    expect(leftUnlabelled(limited(['w-1', 'cp-1']))).toEqual([]);
+    expect(nodesLeftUnlabeled(limited(['w-1']))).toEqual(['w-1']);
+    expect(nodesLeftUnlabeled(limited(['w-1', 'cp-1']))).toEqual([]);
     const context = limited(['w-1']);
     const nodes = 'label w-1 node-role.kubernetes.io/worker=\nready w-1 True\nours w-1 "node-role.kubernetes.io/worker"';
-    expect(leftUnlabelled({ ...context, states: { 'cp-1': { ...emptyState, probes: { nodes } } } })).toEqual([]);
+    expect(nodesLeftUnlabeled({ ...context, states: { 'cp-1': { ...emptyState, probes: { nodes: nodesProbe(nodes) } } } })).toEqual([]);
   });
 });
 
@@ -126,6 +128,7 @@ describe('gathering with a limit', () => {
     const asked: string[] = [];
     const events: EngineEvent[] = [];
     const options: GatherOptions = {
+      providers,
       cluster: clusterOf(),
       limit,
       runner: async ({ name }) => {

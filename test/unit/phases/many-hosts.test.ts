@@ -1,12 +1,13 @@
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
-import { componentVersions } from '../../../src/artifacts/catalogue.ts';
+import { componentVersions } from '../../../src/artifacts/catalog.ts';
 import { preflightContext } from '../../../src/checks/preflight/context.ts';
 import { preflight } from '../../../src/checks/preflight/index.ts';
 import type { Host } from '../../../src/config/cluster.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { Facts } from '../../../src/facts/facts.ts';
-import { normalise } from '../../../src/phases/context/normalise.ts';
+import { normalize } from '../../../src/phases/context/normalize.ts';
+import { providers } from '../../../src/providers/index.ts';
 import { clusterOf, healthy } from '../preflight/hosts.ts';
 import { contextOf } from './context.ts';
 
@@ -58,20 +59,20 @@ const facts = Object.fromEntries(Array.from({ length: COUNT }, (_, i) => [nameOf
 
 describe(`${COUNT} hosts`, () => {
   test('have the network that they share, whether the file knows them by address or by name', () => {
-    const byName = normalise(
+    const byName = normalize(
       cluster((host) => ({ ...host, address: `${host.name}.example.com`, privateAddress: host.address })),
       facts,
     );
-    for (const settled of [normalise(cluster(), facts), byName]) {
+    for (const settled of [normalize(cluster(), facts), byName]) {
       expect(settled.cluster.network.nodeCidrs).toEqual(['10.0.8.0/22']);
       expect(new Set(settled.cluster.hosts.map((host) => host.interface))).toEqual(new Set(['eth0']));
     }
   });
 
   test('are fit, and planned for each as if it were the only one of its kind', () => {
-    const settled = normalise(cluster(), facts);
+    const settled = normalize(cluster(), facts);
     const versions = componentVersions(settled.cluster.kubernetes.version);
-    expect(preflight(preflightContext({ ...settled, versions })).filter(({ severity }) => severity === 'error')).toEqual([]);
+    expect(preflight(preflightContext({ ...settled, providers, versions })).filter(({ severity }) => severity === 'error')).toEqual([]);
     const context = { ...contextOf(), ...settled };
     const { steps } = makePlan(apply, context, {});
     const of = (host: string): string[] => steps.filter((step) => step.host === host).map(({ id }) => id.slice(host.length));

@@ -1,12 +1,10 @@
 import { describe, expect, test } from '@jest/globals';
-import { execa } from 'execa';
 import { apply } from '../../../playbooks/apply.ts';
 import { remove } from '../../../playbooks/remove.ts';
 import { join } from '../../../playbooks/join.ts';
 import { API_ENDPOINT_UNIT } from '../../../src/components/api-endpoint.ts';
 import { HAS_SERVED } from '../../../src/components/etcd.ts';
-import { FORWARDING_UNIT, LET_IN, NODE_NETWORKS } from '../../../src/components/forwarding.ts';
-import { BIN } from '../../../src/components/topology.ts';
+import { FORWARDING_UNIT, APPLY_FIREWALL_RULES, NODE_NETWORKS } from '../../../src/components/forwarding.ts';
 import { makePlan, wantedDigest } from '../../../src/engine/plan.ts';
 import { emptyState, type UnitState } from '../../../src/engine/state.ts';
 import type { Step } from '../../../src/engine/step.ts';
@@ -14,9 +12,17 @@ import type { Context } from '../../../src/phases/context/context.ts';
 import { healthyMembers, knownMembers, MEMBERS_PROBE, peerUrl } from '../../../src/view/members.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
-import { refuseLast, refuseUnsafe } from '../../../src/verbs/guards/leaving.ts';
-import { protectTheRest, refuseAddingBesideDown, refuseLosingQuorum, refuseSecondLearner } from '../../../src/verbs/guards/quorum.ts';
+import { refuseLastControlPlane, refuseUnsafe } from '../../../src/checks/guards/leaving.ts';
+import {
+  protectRemainingHosts,
+  refuseAddingWhileMembersDown,
+  refuseLosingQuorum,
+  refuseSecondLearner,
+} from '../../../src/checks/guards/quorum.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
+import type { LocalAction } from '../../../src/engine/step.ts';
+import { editMembers, membersProbe } from '../../helpers/member-lines.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { contextOf, statesAfter, stuck } from './context.ts';
 import { telling } from './going.ts';
 
@@ -40,8 +46,8 @@ function controlPlanes(
       {
         ...emptyState,
         probes: {
-          [MEMBERS_PROBE.name]: [...(data.includes(name) ? ['data'] : []), ...(name === members[0] ? list : [])].join('\n'),
-          [NODES_PROBE.name]: name === members[0] ? hosts.map((host) => `version ${host.name} v1.36.3`).join('\n') : '',
+          [MEMBERS_PROBE.name]: membersProbe([...(data.includes(name) ? ['data'] : []), ...(name === members[0] ? list : [])].join('\n')),
+          [NODES_PROBE.name]: name === members[0] ? nodesProbe(hosts.map((host) => `version ${host.name} v1.36.3`).join('\n')) : '',
         },
       },
     ]),
@@ -58,7 +64,7 @@ function running(context: Context): Context {
       ...state,
       recorded: { 'prepare-host/state': 'old' },
       units: { [API_ENDPOINT_UNIT]: unit, [FORWARDING_UNIT]: unit },
-      files: { ...state.files, [LET_IN]: { sha256: 'old', mode: '0700', owner: 'root:root' } },
+      files: { ...state.files, [APPLY_FIREWALL_RULES]: { sha256: 'old', mode: '0700', owner: 'root:root' } },
     },
   ]);
   return { ...context, observer: 'cp-1', states: Object.fromEntries(withUnit) as Context['states'] };
@@ -95,25 +101,12 @@ describe('members of etcd', () => {
     expect(told('w-2')).toMatch(/CLUSTER=cp-1=[^,]*,w-1=[^,]*,w-2=[^,]*\n/);
   });
 
-  test('that come later are promoted by the leader, whichever member the control plane has', async () => {
-    const { action } = etcdSteps(controlPlanes(['cp-1', 'w-1'])).find(({ id }) => id === 'cp-1/etcd/promote-w-2')!;
-    const learner = peerUrl(controlPlanes([]).cluster.hosts[2]!);
-    const etcdctl = `etcdctl() { case $* in
-  *'member list'*) echo '2abc, started, w-2, ${learner}, , true' ;;
-  *'endpoint status'*) printf '%s, 1, 3.6.18, 3.6.0, 20 kB, 16 kB, 20%%, 8.6 GB, %s, false, 2, 9, 9, , , false\\n' follower false leader true ;;
-  *) echo "$1 $6 $7 $8" >&3 ;;
-esac; }`;
-    const script = action.kind === 'script' ? action.script.replaceAll(`${BIN}/etcdctl`, 'etcdctl') : '';
-    const { stdout } = await execa('sh', { input: `exec 3>&1\n${etcdctl}\n${script}` });
-    expect(stdout).toBe('--endpoints=leader member promote 2abc');
-  });
-
   test('that come later get time for the data of any member, since the control plane may have none', () => {
     const context = controlPlanes(['cp-1', 'w-1']);
     const large = { ...emptyState, probes: { [MEMBERS_PROBE.name]: `data\nsize ${4 * 2 ** 30}` } };
     const seconds = (of: Context): number => {
       const { action } = etcdSteps(of).find(({ id }) => id === 'cp-1/etcd/promote-w-2')!;
-      return action.kind === 'script' ? action.timeoutSeconds! : NaN;
+      return ((action as LocalAction).parameters as { timeout: number }).timeout;
     };
     expect(seconds({ ...context, states: { ...context.states, 'w-1': large } }) - seconds(context)).toBe(400);
   });
@@ -121,7 +114,7 @@ esac; }`;
   test('that lost their data leave before they are added again', () => {
     const steps = etcdSteps(controlPlanes(['cp-1', 'w-1', 'w-2'], { data: ['cp-1', 'w-1'] }));
     const [add] = steps.filter(({ id }) => id === 'cp-1/etcd/add-w-2');
-    expect(add!.action).toMatchObject({ script: expect.stringMatching(/member remove 2abc[^]*member add w-2 --learner/) });
+    expect(add!.action).toMatchObject({ task: 'add-etcd-learner', parameters: { name: 'w-2', replaces: '2abc' } });
   });
 
   test('whose data are gone where they had served are left alone, as long as etcd counts on them', () => {
@@ -215,7 +208,7 @@ esac; }`;
   test('that were added and have never started, and so have no name, are taken out with their host', () => {
     const context = running(controlPlanes(['cp-1', 'w-1'], { data: ['cp-1'], limit: ['w-1'] }));
     const { probes } = context.states['cp-1']!;
-    const told = probes[MEMBERS_PROBE.name]!.replace(/started, w-1, (\S+) .*/, 'unstarted, , $1 , true');
+    const told = editMembers(probes[MEMBERS_PROBE.name]!, (lines) => lines.replace(/started, w-1, (\S+) .*/, 'unstarted, , $1 , true'));
     const states = { ...context.states, 'cp-1': { ...context.states['cp-1']!, probes: { ...probes, [MEMBERS_PROBE.name]: told } } };
     const { steps } = makePlan(remove({ dead: false, force: false, timeout: 300 }), { ...context, states }, states);
     expect(steps.map(({ summary }) => summary)).toContain('take w-1 out of etcd');
@@ -227,7 +220,7 @@ esac; }`;
     ['an address', '0abc', 'cp-1', 'https://10.0.0.11:2380`id`'],
   ])('are not taken for such with %s that is none', (_, id, name, url) => {
     const context = controlPlanes(['cp-1']);
-    const probes = { [MEMBERS_PROBE.name]: `data\nmember, ${id}, started, ${name}, ${url}, https://10.0.0.11:2379, false` };
+    const probes = { [MEMBERS_PROBE.name]: membersProbe(`data\nmember, ${id}, started, ${name}, ${url}, https://10.0.0.11:2379, false`) };
     const refused: object = expect.objectContaining({ code: 'MEMBERS_REFUSED', category: 'refused', where: { host: 'cp-1' } });
     expect(() => knownMembers({ ...context, states: { ...context.states, 'cp-1': { ...emptyState, probes } } })).toThrow(refused);
   });
@@ -252,7 +245,7 @@ describe('members of an etcd that has no room', () => {
   test('have a quorum that a reset must not take', async () => {
     const context = controlPlanes(all, { limit: ['w-1', 'w-2'] });
     const open = answering(context, { 'cp-1': FULL, 'w-1': FULL, 'w-2': FULL });
-    await expect(protectTheRest(context, open)).rejects.toMatchObject({ code: 'RESET_UNSAFE' });
+    await expect(protectRemainingHosts(context, open)).rejects.toMatchObject({ code: 'RESET_UNSAFE' });
   });
 
   test('can take a dead one out', async () => {
@@ -293,7 +286,7 @@ describe('a learner that a join has left', () => {
 
 describe('a join while a member of etcd is down', () => {
   const check = (context: Context, errors: Readonly<Record<string, string>>): Promise<void> =>
-    refuseAddingBesideDown(etcdSteps(context), context, answering(context, errors));
+    refuseAddingWhileMembersDown(etcdSteps(context), context, answering(context, errors));
   /** etcd has a member beside those of the file. */
   const withGone = (context: Context): Context =>
     telling(context, ['cp-1', MEMBERS_PROBE], (told) => `${told}\nmember, 9abc, started, cp-9, https://10.9.9.9:2380, , false`);
@@ -301,7 +294,7 @@ describe('a join while a member of etcd is down', () => {
   const joining = controlPlanes(['cp-1', 'w-1'], { limit: ['w-2'] });
 
   test('is refused beforehand where etcd would refuse it', async () => {
-    expect(join.planChecks).toContain(refuseAddingBesideDown);
+    expect(join.planChecks).toContain(refuseAddingWhileMembersDown);
     await expect(check(joining, two)).resolves.toBeUndefined();
     await expect(check(withGone(joining), two)).rejects.toMatchObject({
       code: 'QUORUM_AT_RISK',
@@ -411,8 +404,8 @@ describe('a removal', () => {
 
   test('of all control planes is refused', () => {
     const { cluster } = controlPlanes(all);
-    expect(() => refuseLast(cluster, all)).toThrow('it would leave no control plane');
-    expect(() => refuseLast(cluster, ['w-1', 'w-2'])).not.toThrow();
+    expect(() => refuseLastControlPlane(cluster, all)).toThrow('it would leave no control plane');
+    expect(() => refuseLastControlPlane(cluster, ['w-1', 'w-2'])).not.toThrow();
   });
 
   test('counts the members that answer', () => {
@@ -463,7 +456,7 @@ describe('a removal', () => {
     ]);
     // Leadership goes to the member of the observer.
     const { action } = steps.find(({ id }) => id === 'cp-1/remove/leave-etcd-w-2')!;
-    expect(action).toMatchObject({ script: expect.stringMatching(/move-leader 0abc .*[^]*member remove 2abc/) });
+    expect(action).toMatchObject({ task: 'remove-etcd-member', parameters: { id: '2abc', handOver: { to: 'abc' } } });
     expect(needsOf('w-1/api-endpoint/reload')).toEqual([
       'w-1/api-endpoint/file/etc/slipway/api-endpoint/haproxy.cfg',
       'cp-1/remove/drain-w-2',
@@ -485,7 +478,7 @@ describe('the firewalls of the others', () => {
   test('are left to the rest of the work where our rules are lost', () => {
     const context = running(controlPlanes(all));
     const ids = (some: Context): string[] => plan(apply, some).flatMap(({ id }) => (id.startsWith('w-1/forwarding/') ? [id] : []));
-    const { [LET_IN]: _, ...files } = context.states['w-1']!.files;
+    const { [APPLY_FIREWALL_RULES]: _, ...files } = context.states['w-1']!.files;
     const lost = { ...context, states: { ...context.states, 'w-1': { ...context.states['w-1']!, files } } };
     expect(ids(context)).toContain('w-1/forwarding/admission');
     expect(ids(lost)).not.toContain('w-1/forwarding/admission');

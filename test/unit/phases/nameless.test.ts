@@ -5,6 +5,7 @@ import { cautions } from '../../../src/phases/reset/limited.ts';
 import { isAway } from '../../../src/phases/rollout/away.ts';
 import { refuseMoved } from '../../../src/verbs/open/limit.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { contextOf } from './context.ts';
 
 const base = contextOf();
@@ -18,7 +19,7 @@ describe('workers without a name in the cluster file, which were not read', () =
     cluster: { ...base.cluster, hosts: inFile },
     limit: ['cp-1'],
     facts: { 'cp-1': base.facts['cp-1']! },
-    states: { 'cp-1': { ...emptyState, probes: { [NODES_PROBE.name]: 'ready cp-1 True\nready w-1 True\nready w-2 Unknown' } } },
+    states: { 'cp-1': { ...emptyState, probes: { [NODES_PROBE.name]: nodesProbe('ready cp-1 True\nready w-1 True\nready w-2 Unknown') } } },
     nodeNames,
   };
 

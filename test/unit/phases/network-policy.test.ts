@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
-import { artefactsOf } from '../../../src/components/declare.ts';
+import { artifactsOf } from '../../../src/components/declare.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { contextOf, stuck } from './context.ts';
@@ -24,7 +24,7 @@ describe('kube-router', () => {
   test('is neither installed nor bundled with networkPolicy: false', () => {
     const context = contextOf(OFF);
     expect(stepsOf(context).filter(({ id }) => /kube-router|ipset/.test(id))).toEqual([]);
-    expect(artefactsOf(context.cluster, 'amd64').map(({ name }) => name)).not.toContain('kube-router');
+    expect(artifactsOf(context, 'amd64').map(({ name }) => name)).not.toContain('kube-router');
   });
 
   test('is added to a running cluster without restarting anything', () => {

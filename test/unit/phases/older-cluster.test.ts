@@ -6,7 +6,7 @@ import { makePlan } from '../../../src/engine/plan.ts';
 import type { HostState } from '../../../src/engine/state.ts';
 import type { Step, StepId } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { refuseUntrusted } from '../../../src/verbs/guards/trust.ts';
+import { refuseUntrusted } from '../../../src/checks/guards/trust.ts';
 import { contextOf, stuck } from './context.ts';
 import { installed } from './installed.ts';
 

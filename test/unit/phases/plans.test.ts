@@ -7,8 +7,8 @@ import { upgrade } from '../../../playbooks/upgrade.ts';
 import { sha256Of } from '../../../src/base/digest.ts';
 import { parseCluster } from '../../../src/config/parse.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
-import { normalise } from '../../../src/phases/context/normalise.ts';
-import { OURS_PROBE } from '../../../src/phases/reset/scripts.ts';
+import { normalize } from '../../../src/phases/context/normalize.ts';
+import { INSTALLED_PROBE } from '../../../src/phases/reset/scripts.ts';
 import { healthy } from '../preflight/hosts.ts';
 import { contextOf } from './context.ts';
 import { going, telling } from './going.ts';
@@ -19,7 +19,7 @@ function bare(roles) {
   const hosts = Object.entries(roles).map(([name, own], i) => ({ name, address: `10.0.0.${11 + i}`, roles: own.split(' ') }));
   const file = { apiVersion: 'slipway.dev/v1', kind: 'Cluster', metadata: { name: 'prod' }, spec: { hosts } };
   const found = Object.fromEntries(hosts.map(({ name, address }) => [name, healthy(name, address)]));
-  const { cluster, facts } = normalise(parseCluster(JSON.stringify(file), 'cluster.yaml').cluster, found);
+  const { cluster, facts } = normalize(parseCluster(JSON.stringify(file), 'cluster.yaml').cluster, found);
   return { ...contextOf(), cluster, facts };
 }
 
@@ -58,7 +58,7 @@ test('an upgrade', () => {
 
 test('the removal of a worker', () => {
   const owned = 'path /opt/slipway\npath /var/lib/slipway/owned\npackage haproxy';
-  const context = telling(installed(contextOf()).context, ['w-2', OURS_PROBE], () => owned);
+  const context = telling(installed(contextOf()).context, ['w-2', INSTALLED_PROBE], () => owned);
   const playbook = remove({ dead: false, force: false, timeout: 300 });
   expect(planText(playbook, { ...context, observer: 'cp-1', limit: ['w-2'] })).toMatchSnapshot();
 });

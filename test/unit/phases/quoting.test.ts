@@ -64,13 +64,9 @@ wait`;
   test('in all of these', () => {
     const ids = concerned('-PWNED-').map(([id]) => id.replaceAll(/\d?-PWNED-/g, 'X'));
     expect([...new Set(ids)].sort()).toEqual([
-      'X/addons/anew',
       'X/api-endpoint/balancer',
-      'X/etcd/add-X',
-      'X/etcd/promote-X',
       'X/flannel-store/users',
       'X/kube-apiserver/serves',
-      'X/nodes/X',
       'X/ready/units',
       'X/remove/etcd-user-X',
       'X/remove/node-X',
@@ -78,22 +74,16 @@ wait`;
       'X/restore/data',
       'X/restore/etcd',
       'caller',
-      'cp-1/remove/leave-etcd-cp-2',
       'cp-1/remove/node-cp-2',
       'cp-2/reset/packages',
-      'drain',
       'observer',
       'probe admission',
       'probe api-endpoint',
       'probe flannel',
-      'probe metrics',
-      'probe nodes',
       'probes of a host',
       'station',
       'work encryption',
       'work exec-logs',
-      'work privileged',
-      'work scheduling',
     ]);
   });
 

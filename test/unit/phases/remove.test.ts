@@ -1,18 +1,19 @@
-import { spawnSync } from 'node:child_process';
 import { describe, expect, test } from '@jest/globals';
 import { join } from '../../../playbooks/join.ts';
 import { remove } from '../../../playbooks/remove.ts';
-import { KUBECTL } from '../../../src/components/topology.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import type { Host } from '../../../src/config/cluster.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { drainScript, explainDrain } from '../../../src/phases/steps/drain.ts';
-import { refuseUnknown, warnOfLastBackup } from '../../../src/verbs/guards/leaving.ts';
+import { drainNode } from '../../../src/phases/tasks/drain.ts';
+import { deleteNode, readmitNodes } from '../../../src/phases/tasks/remove-node.ts';
+import { refuseUnknown, warnOfLastBackup } from '../../../src/checks/guards/leaving.ts';
 import { MEMBERS_PROBE, refuseSplitEtcd } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
-import { OURS_PROBE } from '../../../src/phases/reset/scripts.ts';
+import { INSTALLED_PROBE } from '../../../src/phases/reset/scripts.ts';
+import { membersProbe } from '../../helpers/member-lines.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { contextOf, stuck } from './context.ts';
 import { telling } from './going.ts';
 
@@ -35,9 +36,10 @@ function running(limit: readonly string[], roles: Host['roles'] = ['worker'], no
       ...emptyState,
       units: { 'kubelet.service': unit, 'api-endpoint.service': unit },
       probes: {
-        [OURS_PROBE.name]: 'path /opt/slipway\npath /var/lib/slipway/owned\npackage haproxy',
-        [MEMBERS_PROBE.name]: name === 'cp-1' ? members.join('\n') : '',
-        [NODES_PROBE.name]: name === 'cp-1' ? nodes.map((node) => `ready ${node} True\nversion ${node} v1.36.3`).join('\n') : '',
+        [INSTALLED_PROBE.name]: 'path /opt/slipway\npath /var/lib/slipway/owned\npackage haproxy',
+        [MEMBERS_PROBE.name]: name === 'cp-1' ? membersProbe(members.join('\n')) : '',
+        [NODES_PROBE.name]:
+          name === 'cp-1' ? nodesProbe(nodes.map((node) => `ready ${node} True\nversion ${node} v1.36.3`).join('\n')) : '',
       },
     },
   ]);
@@ -122,32 +124,16 @@ describe('a removal', () => {
   });
 
   test('waits for no word of a kubelet that was stopped', () => {
-    const script = (context: Context): string => {
-      const { action } = planOf(context)[0]!;
-      return action.kind === 'script' ? action.script : '';
-    };
     const context = running(['w-2']);
-    expect(script(context)).not.toContain('--skip-wait-for-delete-timeout');
-    expect(script({ ...context, states: { ...context.states, 'w-2': emptyState } })).toContain('--skip-wait-for-delete-timeout');
-    expect(script(context)).not.toContain('--grace-period');
-    expect(script({ ...context, states: { ...context.states, 'w-2': emptyState } })).toContain('--grace-period=1');
+    const stopped = { ...context, states: { ...context.states, 'w-2': emptyState } };
+    expect([context, stopped].map((each) => planOf(each)[0]!.action)).toEqual(
+      [true, false].map((kubelet) => drainNode.action({ node: 'w-2', force: false, timeout: 300, kubelet })),
+    );
   });
 });
 
 describe('a host that was removed as dead', () => {
   const removed = '!removed';
-
-  test('can neither register its node nor renew its certificate when it starts again', () => {
-    const { steps } = makePlan(remove({ ...removal, dead: true }), running(['w-2']), running(['w-2']).states);
-    const { action } = steps.find(({ id }) => id === 'cp-1/remove/node-w-2')!;
-    expect(action).toMatchObject({
-      script: expect.stringMatching(
-        /ValidatingAdmissionPolicy[^]*patch configmap slipway-nodes .*\{"data":\{"w-2":"!removed"\}\}[^]*kubectl.* delete node w-2/,
-      ),
-    });
-    const parts = (action as { script: string }).script;
-    expect(parts).toContain(`!= '${removed}'`);
-  });
 
   test.each([
     ['has its node', ['cp-1', 'w-1', 'w-2']],
@@ -155,9 +141,7 @@ describe('a host that was removed as dead', () => {
   ])('is refused anew after the restore of a backup that %s', (_, nodes) => {
     const context = running(['w-2'], ['worker'], nodes);
     const { steps } = makePlan(remove({ ...removal, dead: true }), context, context.states);
-    expect(steps.find(({ id }) => id === 'cp-1/remove/node-w-2')!.action).toMatchObject({
-      script: expect.stringContaining(`{"w-2":"${removed}"}`),
-    });
+    expect(steps.find(({ id }) => id === 'cp-1/remove/node-w-2')!.action).toEqual(deleteNode.action({ node: 'w-2', dead: true }));
   });
 
   test('is a node again once it joins', () => {
@@ -167,83 +151,21 @@ describe('a host that was removed as dead', () => {
       ...context,
       states: {
         ...context.states,
-        'cp-1': { ...context.states['cp-1']!, probes: { [NODES_PROBE.name]: `${told}\nours w-2 "${record}"` } },
+        'cp-1': { ...context.states['cp-1']!, probes: { [NODES_PROBE.name]: nodesProbe(`${told}\nours w-2 "${record}"`) } },
       },
     });
     const stepsOf = (of: Context): readonly Step[] => makePlan(join, of, of.states).steps;
     const readmit = stepsOf(withRecord(removed)).find(({ id }) => id === 'cp-1/removed-hosts/readmit')!;
-    expect(readmit.action).toMatchObject({ script: expect.stringContaining('{"data":{"w-2":null}}') });
+    expect(readmit.action).toEqual(readmitNodes.action({ nodes: ['w-2'] }));
     expect(stepsOf(withRecord(removed)).find(({ id }) => id === 'w-2/nodes/register')!.needs).toContain(readmit.id);
     expect(stepsOf(withRecord('node-role.kubernetes.io/worker')).map(({ phase }) => phase)).not.toContain('removed-hosts');
-  });
-});
-
-describe('a drain that failed', () => {
-  const failed = (...left: string[]): string =>
-    ['node/w-1 cordoned', 'error when evicting', 'error when evicting', 'w-1 was not drained, and stays cordoned:', ...left].join('\n');
-
-  test('names what is left, and what would let it go', () => {
-    const explained = explainDrain(
-      failed(
-        'default/one cannot be evicted: the PodDisruptionBudget one requires 1 healthy pods, and has 1',
-        'default/bare has no controller to recreate it on another node',
-      ),
-    )!;
-    expect(explained.code).toBe('DRAIN_FAILED');
-    expect(explained.evidence.split('\n')).toEqual([
-      expect.stringContaining('PodDisruptionBudget one'),
-      expect.stringContaining('default/bare'),
-    ]);
-    expect(explained.hint).toMatch(
-      /^w-1 stays cordoned, and nothing else was done to it: .*PodDisruptionBudgets.*--force.*kubectl uncordon w-1/,
-    );
-  });
-
-  test('keeps what the API server said of a pod under two budgets, whatever else is left', () => {
-    const said =
-      'error when evicting pods/"web-1" -n "shop": This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.';
-    const explained = explainDrain(`${said}\n${said}\n${failed('default/slow should have terminated by noon, but still exists')}`)!;
-    expect(explained.evidence.split('\n')).toEqual([
-      expect.stringContaining('shop/web-1 has more than one PodDisruptionBudget'),
-      expect.stringContaining('default/slow'),
-    ]);
-    expect(explained.hint).toMatch(/give each pod only one PodDisruptionBudget.*--force/);
-  });
-
-  test('for another reason is told in the words of kubectl, and not with --force', () => {
-    const explained = explainDrain(failed())!;
-    expect(explained.evidence).toBe('node/w-1 cordoned\nerror when evicting');
-    expect(explained.hint).not.toContain('--force');
-  });
-
-  test('without a kubelet names only the pods whose time is not over', () => {
-    const kubectl = `kubectl() { case $* in
-      drain*) return 1 ;;
-      *'get pods'*) printf 'default/%s Running StatefulSet %s-01-01T00:00:00Z\\n' over 2001 slow 2999 ;;
-    esac; }\n`;
-    const explained = (kubelet: boolean): ReturnType<typeof explainDrain> => {
-      const script = drainScript({ node: 'w-1', force: false, timeout: 1, kubelet }).replaceAll(KUBECTL, 'kubectl');
-      return explainDrain(spawnSync('sh', ['-euc', kubectl + script], { encoding: 'utf8' }).stdout);
-    };
-    expect(explained(false)).toMatchObject({
-      evidence: expect.stringMatching(/^default\/slow .* ends at 2999\S+$/),
-      hint: expect.stringMatching(/: wait until their grace period ends, .*--force, which gives them one second/),
-    });
-    expect(explained(true)).toMatchObject({
-      evidence: expect.stringMatching(/^default\/over .*\ndefault\/slow /),
-      hint: expect.stringContaining('give them longer'),
-    });
-  });
-
-  test('is nothing else', () => {
-    expect(explainDrain('kubelet.service is failed, its last log lines:')).toBeUndefined();
   });
 });
 
 test('a node that is not ready is not waited for to say that its pods have ended, though its kubelet runs', () => {
   const waits = (ready: string): boolean => {
     const context = telling(running(['w-1']), ['cp-1', NODES_PROBE], (told) => told.replace('w-1 True', `w-1 ${ready}`));
-    return !JSON.stringify(planOf(context)).includes('--skip-wait-for-delete');
+    return JSON.stringify(planOf(context)).includes('"kubelet":true');
   };
   expect([waits('True'), waits('Unknown')]).toEqual([true, false]);
 });
@@ -256,17 +178,17 @@ describe('a removal of which member and node are gone already', () => {
     const network = { ...cluster.network, flannel: { ...cluster.network.flannel, store } };
     const { steps } = makePlan(remove({ ...removal, dead }), { ...rest, cluster: { ...cluster, network } }, rest.states);
     expect(stuck(steps)).toEqual([]);
-    return steps.map(({ action }) => (action.kind === 'script' ? action.script : '')).join('\n');
+    return steps.map(({ action }) => (action.kind === 'script' ? action.script : JSON.stringify(action))).join('\n');
   }
 
   test.each([true, false])("deletes its user and its lease in flannel's store (dead: %s)", (dead) => {
     expect(scripts(dead, 'etcd')).toMatch(/user delete w-2\n[^]*PublicIP/);
-    expect(scripts(dead, 'etcd')).not.toContain('member remove');
+    expect(scripts(dead, 'etcd')).not.toContain('remove-etcd-member');
     expect(scripts(dead, 'kubernetes')).not.toContain('user delete');
   });
 
   test('deletes the pods of a dead host', () => {
-    expect(scripts(true, 'kubernetes')).toMatch(/delete node w-2.*\n.*delete pods/);
+    expect(scripts(true, 'kubernetes')).toContain(JSON.stringify(deleteNode.action({ node: 'w-2', dead: true })));
   });
 });
 

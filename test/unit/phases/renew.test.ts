@@ -6,7 +6,7 @@ import { makePlan } from '../../../src/engine/plan.ts';
 import type { Step } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { warnOfFormerCertificates } from '../../../src/phases/former-certificates.ts';
-import { createAuthority } from '../../../src/pki/authorities.ts';
+import { createCa } from '../../../src/pki/ca.ts';
 import { namedCertificates } from '../../../src/verbs/certificates.ts';
 import { CUT_OFF_PROBE } from '../../../src/view/cut-off.ts';
 import { IDENTITY_PROBE } from '../../../src/view/kubelet-identity.ts';
@@ -14,7 +14,7 @@ import { contextOf, stuck } from './context.ts';
 import { installed } from './installed.ts';
 
 const planned = (context: Context, names: readonly string[] = []): readonly Step[] =>
-  makePlan(renew, { ...context, renewing: namedCertificates(context, names) }, context.states).steps;
+  makePlan(renew, { ...context, intent: { verb: 'renew', certificates: namedCertificates(context, names) } }, context.states).steps;
 const ids = (steps: readonly Step[]): string[] => steps.map(({ id }) => id);
 const restarts = (steps: readonly Step[]): string[] => ids(steps.filter(({ action }) => action.kind === 'unit'));
 
@@ -50,7 +50,10 @@ describe('a renewal', () => {
     const changed = { ...installed(contextOf(`${etcd}\n  components: { flanneld: { args: { v: 3 } } }`)).context, states };
     const warnings = (of: Context, name: string): unknown[] => {
       const events: unknown[] = [];
-      warnOfFormerCertificates({ ...of, renewing: namedCertificates(of, [name]) }, { emit: (event) => events.push(event) });
+      warnOfFormerCertificates(
+        { ...of, intent: { verb: 'renew', certificates: namedCertificates(of, [name]) } },
+        { emit: (event) => events.push(event) },
+      );
       return events;
     };
     expect(restarts(planned(changed, ['w-1/flannel-etcd']))).toEqual([]);
@@ -108,7 +111,7 @@ describe('certificates that have all ended', () => {
 
   test('of a kubelet alone, which had renewed its own before it was switched off, restart nothing else', async () => {
     const { context } = installed(contextOf());
-    const { certificatePem } = await createAuthority('kubelet-client', { cluster: 'c', now: context.now - 3651 * 86_400_000 });
+    const { certificatePem } = await createCa('kubelet-client', { cluster: 'c', now: context.now - 3651 * 86_400_000 });
     const state = context.states['w-1']!;
     const states = { ...context.states, 'w-1': { ...state, probes: { ...state.probes, [IDENTITY_PROBE.name]: certificatePem } } };
     const steps = makePlan(apply, { ...context, states }, states).steps;

@@ -6,6 +6,8 @@ import { hostsToRead } from '../../../src/phases/context/gather.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { cautions } from '../../../src/phases/reset/limited.ts';
+import { membersProbe } from '../../helpers/member-lines.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { clusterOf } from '../preflight/hosts.ts';
 import { contextOf } from './context.ts';
 
@@ -44,7 +46,12 @@ function said(limit: readonly string[], situation: Situation): string[] {
       ...emptyState,
       units: etcd.includes(name) ? { 'etcd.service': unit } : {},
       probes:
-        name === observer ? { [MEMBERS_PROBE.name]: list, [NODES_PROBE.name]: ready.map((node) => `ready ${node} True`).join('\n') } : {},
+        name === observer
+          ? {
+              [MEMBERS_PROBE.name]: membersProbe(list),
+              [NODES_PROBE.name]: nodesProbe(ready.map((node) => `ready ${node} True`).join('\n')),
+            }
+          : {},
     },
   ]);
   try {

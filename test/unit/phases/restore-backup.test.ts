@@ -2,12 +2,11 @@ import { describe, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { apply } from '../../../playbooks/apply.ts';
 import { restoreFromBackup } from '../../../playbooks/restore.ts';
+import { podNetworkOf } from '../../../src/components/provider.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { REGISTER } from '../../../src/phases/nodes.ts';
-import { discardKept, endRestore, refuseWithoutRoom } from '../../../src/phases/restore-backup.ts';
-import { tellAnew } from '../../../src/phases/steps/tell-anew.ts';
+import { discardKept, endRestore, refuseWithoutSpace } from '../../../src/phases/restore-backup.ts';
 import { refuseOtherCluster } from '../../../src/verbs/restore.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { contextOf, stuck } from './context.ts';
@@ -73,7 +72,7 @@ describe('a restore from a backup', () => {
     const lost = { ...context, states };
     const restarts = (playbook: Parameters<typeof makePlan<Context>>[0]): string[] =>
       makePlan(playbook, lost, states).steps.flatMap(({ id, action }) =>
-        action.kind === 'script' && action.script === REGISTER ? [id] : [],
+        action.kind === 'script' && action.script === podNetworkOf(contextOf()).registerScript ? [id] : [],
       );
     expect(restarts(restoreFromBackup(snapshot))).toEqual([]);
     expect(restarts(apply)).toEqual(['w-1/nodes/register', 'w-2/nodes/register']);
@@ -85,11 +84,11 @@ describe('a restore from a backup', () => {
   test('takes former authorities from what extension API servers are told, also on fresh hosts', () => {
     const telling = (playbook: Parameters<typeof makePlan<Context>>[0], context: Context): string[] =>
       makePlan(playbook, context, context.states).steps.flatMap(({ id, action }) =>
-        action.kind === 'script' && action.script.includes(tellAnew(context.cluster)) ? [id] : [],
+        /republish-trusted-cas|"republish":true/.test(JSON.stringify(action)) ? [id] : [],
       );
     expect(telling(restoreFromBackup(snapshot), saying({}))).toEqual(['cp-1/restore/services']);
-    expect(telling(apply, { ...members, restoring: true })).toEqual(['cp-1/addons/told']);
-    expect([...telling(apply, members), ...telling(apply, { ...saying({}), restoring: true })]).toEqual([]);
+    expect(telling(apply, { ...members, intent: { verb: 'restore', driftOnly: false } })).toEqual(['cp-1/addons/told']);
+    expect([...telling(apply, members), ...telling(apply, { ...saying({}), intent: { verb: 'restore', driftOnly: false } })]).toEqual([]);
   });
 
   describe('that was begun', () => {
@@ -116,7 +115,7 @@ describe('a restore from a backup', () => {
       const { steps } = makePlan(restoreFromBackup(snapshot), members, members.states);
       expect(JSON.stringify(steps.find(({ id }) => id === `${second}/restore/etcd`))).toContain('-r1 fresh >');
       expect(planOf(saying(all(`${begun}\nrestored fresh`)))).toEqual([...onAll('restore/serves'), 'cp-1/restore/room']);
-      const resumed = { ...saying(all(`${begun}\nrestored fresh`)), restoring: true };
+      const resumed = { ...saying(all(`${begun}\nrestored fresh`)), intent: { verb: 'restore', driftOnly: false } };
       const ids = makePlan(apply, resumed, resumed.states).steps.map(({ id }) => id);
       expect(ids).toEqual(expect.arrayContaining([...onAll('nodes/register'), 'cp-1/addons/anew']));
     });
@@ -124,7 +123,10 @@ describe('a restore from a backup', () => {
     test('is ended by an apply that is not its own', () => {
       const ends = (context: Context): string[] => endRestore.plan(context).map(({ id }) => id);
       expect(ends(saying(all(begun)))).toEqual(onAll('restore/end'));
-      expect([ends({ ...saying(all(begun)), restoring: true }), ends(saying(all(`${begun}\nrestored end`)))]).toEqual([[], []]);
+      expect([
+        ends({ ...saying(all(begun)), intent: { verb: 'restore', driftOnly: false } }),
+        ends(saying(all(`${begun}\nrestored end`))),
+      ]).toEqual([[], []]);
     });
 
     test('is ended on the others by a member that joins', () => {
@@ -168,12 +170,12 @@ describe('a restore from a backup', () => {
         return (error as { code: string }).code;
       }
     };
-    expect(code(() => refuseWithoutRoom({ ...members, facts }, snapshot))).toBe('RESTORE_NO_SPACE');
+    expect(code(() => refuseWithoutSpace({ ...members, facts }, snapshot))).toBe('RESTORE_NO_SPACE');
     // What a run that was stopped has taken of the room is not asked for again.
     const lines = `begun ${2 ** 30}\nbegun ${2 ** 29}`;
-    expect(code(() => refuseWithoutRoom({ ...saying({ [first]: lines }), facts }, snapshot))).toBeUndefined();
+    expect(code(() => refuseWithoutSpace({ ...saying({ [first]: lines }), facts }, snapshot))).toBeUndefined();
     const restored = Object.fromEntries(names.map((name) => [name, `restored restore-${snapshot.sha256.slice(0, 16)}-r0`]));
-    expect(code(() => refuseWithoutRoom({ ...saying(restored), facts }, snapshot))).toBeUndefined();
+    expect(code(() => refuseWithoutSpace({ ...saying(restored), facts }, snapshot))).toBeUndefined();
     const manifest = { cluster: 'production', kubernetes: '1.36.3' } as Parameters<typeof refuseOtherCluster>[1];
     const judge = (name: string, version: string): string | undefined =>
       code(() => refuseOtherCluster({ name, kubernetes: { ...members.cluster.kubernetes, version } }, manifest));

@@ -6,6 +6,7 @@ import type { Context } from '../../../src/phases/context/context.ts';
 import { needsFullApply, refuseRemovedHosts, removedHostNames } from '../../../src/phases/restore-hosts.ts';
 import { chooseSnapshot } from '../../../src/verbs/host-snapshots.ts';
 import { outdatesSnapshots } from '../../../src/verbs/upgrade.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { contextOf, stuck } from './context.ts';
 import { installed } from './installed.ts';
 
@@ -17,13 +18,17 @@ const withHost = (context: Context, name: string, state: HostState): Context => 
 const withProbes = (context: Context, probes: Record<string, string>): Context =>
   withHost(context, 'cp-1', { ...context.states['cp-1']!, probes: { ...context.states['cp-1']!.probes, ...probes } });
 const withNodes = (names: readonly string[], more = ''): Context =>
-  withProbes(running, { nodes: `${names.map((name) => `ready ${name} True`).join('\n')}\n${more}` });
+  withProbes(running, { nodes: nodesProbe(`${names.map((name) => `ready ${name} True`).join('\n')}\n${more}`) });
 const apiDown = withProbes(running, { nodes: '' });
 
 describe('the second half of a restore', () => {
   const edited = { ...installed(contextOf('  components: { kubelet: { args: { v: "4" } } }')).context, states: running.states };
   const idsOf = (context: Context, needsApply: boolean, removed: string[] = []): string[] => {
-    const { steps } = makePlan(afterRestore({ needsApply, removed }), { ...context, restoring: true }, context.states);
+    const { steps } = makePlan(
+      afterRestore({ needsApply, removed }),
+      { ...context, intent: { verb: 'restore', driftOnly: false } },
+      context.states,
+    );
     expect(stuck(steps)).toEqual([]);
     return steps.map(({ id }) => id);
   };

@@ -8,6 +8,7 @@ import { emptyState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { refuseRestore, warnOfUnstartedApi } from '../../../src/phases/restore.ts';
+import { membersProbe } from '../../helpers/member-lines.ts';
 import { contextOf } from './context.ts';
 
 const playbook = restore({ othersAreGone: true }, Date.UTC(2026, 11, 1));
@@ -26,7 +27,9 @@ function lost(probes: Readonly<Record<string, string | undefined>>, free?: numbe
     ...context,
     limit: ['cp-1'],
     facts: Object.fromEntries(there.map(([name]) => [name, { ...context.facts[name]!, disks: disk }])),
-    states: Object.fromEntries(there.map(([name, text]) => [name, { ...emptyState, units, probes: { [MEMBERS_PROBE.name]: text! } }])),
+    states: Object.fromEntries(
+      there.map(([name, text]) => [name, { ...emptyState, units, probes: { [MEMBERS_PROBE.name]: membersProbe(text!) } }]),
+    ),
   };
 }
 

@@ -8,10 +8,12 @@ import { waitsFor } from '../../../src/engine/order.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { Step, StepId } from '../../../src/engine/step.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { refuseChanges } from '../../../src/verbs/guards/changes.ts';
-import { refuseWithoutFounders } from '../../../src/verbs/guards/left-out.ts';
+import { refuseChanges } from '../../../src/checks/guards/changes.ts';
+import { refuseWithoutBootstrapHosts } from '../../../src/checks/guards/skipped-hosts.ts';
 import { MEMBERS_PROBE, peerUrl } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
+import { membersProbe } from '../../helpers/member-lines.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { contextOf, stuck } from './context.ts';
 import { installed } from './installed.ts';
 
@@ -33,8 +35,8 @@ function changing(from: Context, to: Context): Context {
   const running = from.cluster.hosts.map((host) => {
     const probes = {
       ...states[host.name]!.probes,
-      [MEMBERS_PROBE.name]: [...(isEtcdMember(host) ? ['data'] : []), ...(isControlPlane(host) ? members : [])].join('\n'),
-      ...(isControlPlane(host) ? { [NODES_PROBE.name]: nodes.join('\n') } : {}),
+      [MEMBERS_PROBE.name]: membersProbe([...(isEtcdMember(host) ? ['data'] : []), ...(isControlPlane(host) ? members : [])].join('\n')),
+      ...(isControlPlane(host) ? { [NODES_PROBE.name]: nodesProbe(nodes.join('\n')) } : {}),
     };
     return [host.name, { ...states[host.name]!, probes }] as const;
   });
@@ -158,7 +160,7 @@ describe('a limit', () => {
     (context: Context, ...limit: string[]) =>
     (): void => {
       const limited = { ...context, limit };
-      refuseWithoutFounders(stepsOf(apply, limited), limited);
+      refuseWithoutBootstrapHosts(stepsOf(apply, limited), limited);
     };
 
   test.each([

@@ -7,7 +7,7 @@ import { planText } from '../../../src/cli/result/plan-text.ts';
 import { planDocument } from '../../../src/verbs/plan-document.ts';
 import { planSchema } from '../../../src/verbs/plan-schema.ts';
 import { etcdClientUrl } from '../../../src/components/topology.ts';
-import { turnsOf } from '../../../src/engine/turns.ts';
+import { rolloutOrderOf } from '../../../src/engine/rollout-order.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Step, WaitAction } from '../../../src/engine/step.ts';
@@ -15,6 +15,8 @@ import type { Context } from '../../../src/phases/context/context.ts';
 import { MEMBERS_PROBE, peerUrl } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
+import { editMembers, membersProbe } from '../../helpers/member-lines.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { contextOf, stuck } from './context.ts';
 import { telling } from './going.ts';
 import { digest, installed } from './installed.ts';
@@ -33,7 +35,7 @@ function controlPlanes(spec: string, change: Record<string, (state: HostState) =
     ({ name, privateAddress: at, i }) => `member, ${i}abc, started, ${name}, https://${at}:2380, https://${at}:2379, false`,
   );
   const changed = Object.entries(states).map(([name, state]) => {
-    const probes = { ...state.probes, [MEMBERS_PROBE.name]: ['data', ...list].join('\n') };
+    const probes = { ...state.probes, [MEMBERS_PROBE.name]: membersProbe(['data', ...list].join('\n')) };
     return [name, (change[name] ?? ((same) => same))({ ...state, probes })] as const;
   });
   return { ...installed(context(spec)).context, states: Object.fromEntries(changed) };
@@ -225,9 +227,7 @@ describe('no steps wait for each other', () => {
       ...state,
       probes: {
         ...state.probes,
-        [MEMBERS_PROBE.name]: state.probes[MEMBERS_PROBE.name]!.split('\n')
-          .filter((line) => !line.includes(` ${name},`))
-          .join('\n'),
+        [MEMBERS_PROBE.name]: editMembers(state.probes[MEMBERS_PROBE.name]!, (lines) => lines.replace(new RegExp(`.* ${name},.*`), '')),
       },
     });
   const all = { 'cp-1': everythingDiffers, 'w-1': everythingDiffers, 'w-2': everythingDiffers };
@@ -332,7 +332,7 @@ function nodes(spec: string, change: Record<string, (state: HostState) => HostSt
 
 const KUBELET_FLAG = '  components: { kubelet: { args: { v: 3 } } }';
 const order = (context: Context): string[][] =>
-  turnsOf(makePlan(apply, context, context.states)).flatMap(({ kind, hosts }) => hosts.map((each) => [kind, ...each]));
+  rolloutOrderOf(makePlan(apply, context, context.states)).flatMap(({ kind, hosts }) => hosts.map((each) => [kind, ...each]));
 
 describe('nodes that serve', () => {
   test('are changed one alone first, then in batches of as many as may be away', () => {
@@ -410,7 +410,7 @@ Rolling update (each batch must be healthy before the next one starts):
     const told = context.states['cp-1']!.probes['nodes']!;
     const states = {
       ...context.states,
-      'cp-1': { ...context.states['cp-1']!, probes: { ...context.states['cp-1']!.probes, nodes: `${told}\n${backends}` } },
+      'cp-1': { ...context.states['cp-1']!, probes: { ...context.states['cp-1']!.probes, nodes: nodesProbe(`${told}\n${backends}`) } },
     };
     const plan = makePlan(apply, { ...context, states }, states);
     const restarts = plan.steps.filter(({ id }) => id.endsWith('/flanneld/unit'));

@@ -10,12 +10,12 @@ import { STAGES_PROBE } from '../../../src/phases/context/identity.ts';
 import { foreignUnits } from '../../../src/phases/foreign/units.ts';
 import { certificatesOf } from '../../../src/phases/issue-certificates.ts';
 import { installOn } from '../../../src/phases/steps/install.ts';
-import { identityProblem } from '../../../src/verbs/guards/identity.ts';
+import { identityProblem } from '../../../src/checks/guards/identity.ts';
 import { IDENTITY_PROBE } from '../../../src/view/kubelet-identity.ts';
-import { createAuthority } from '../../../src/pki/authorities.ts';
+import { createCa } from '../../../src/pki/ca.ts';
 import { advanced, stagesTaken, type Rotatable } from '../../../src/pki/rotation.ts';
 import { specDigest } from '../../../src/pki/status.ts';
-import { authorities, type Authority, type AuthorityRecord, type Inventory, type SecretRecord } from '../../../src/pki/types.ts';
+import { authorities, type CaName, type CaRecord, type Inventory, type SecretRecord } from '../../../src/pki/types.ts';
 import { contextOf, stuck } from './context.ts';
 import { digest, installed } from './installed.ts';
 
@@ -34,7 +34,7 @@ function after(stages: number, names: readonly Rotatable[]): Inventory {
       const authority = inventory.authorities[name as 'etcd'];
       if (authority) {
         const made = { ...authority, generation: 2, certificateSha256: digest('7') };
-        const next = advanced<AuthorityRecord>(authority, 0, made);
+        const next = advanced<CaRecord>(authority, 0, made);
         inventory = { ...inventory, authorities: { ...inventory.authorities, [name]: next } };
       } else {
         const next = advanced<SecretRecord>(inventory.secrets[name] ?? { generation: 1, sha256: '' }, 0, {
@@ -48,7 +48,7 @@ function after(stages: number, names: readonly Rotatable[]): Inventory {
 }
 
 const planned = (stages: number, names: readonly Rotatable[]): readonly Step[] => {
-  const context: Context = { ...whole, inventory: after(stages, names), rotating: new Set(names) };
+  const context: Context = { ...whole, inventory: after(stages, names), intent: { verb: 'rotate', advancing: new Set(names) } };
   return makePlan(rotate, context, context.states).steps;
 };
 const restarted = (steps: readonly Step[]): string[] => steps.flatMap(({ id, action }) => (action.kind === 'unit' ? [id] : []));
@@ -121,7 +121,7 @@ test.each([
   const files = ['cp-1', 'w-1'].map((host) => `${host}/kube-apiserver/file${PKI}/${file}`);
   expect(told(planned(2, [name]))!.needs).toEqual(expect.arrayContaining(files));
   // The run was interrupted when the files were written.
-  const context: Context = { ...whole, inventory: after(3, [name]), rotating: new Set() };
+  const context: Context = { ...whole, inventory: after(3, [name]), intent: { verb: 'rotate', advancing: new Set() } };
   expect(told(makePlan(rotate, context, context.states).steps)).toBeDefined();
 });
 
@@ -151,14 +151,18 @@ test('kubelets drop what they have renewed once their authority was replaced, an
 
 test('cluster services start anew also when the run that dropped the key of their tokens was interrupted', () => {
   const restarts = (stages: number): boolean => {
-    const context: Context = { ...whole, inventory: after(stages, ['service-account.key']), rotating: new Set() };
+    const context: Context = {
+      ...whole,
+      inventory: after(stages, ['service-account.key']),
+      intent: { verb: 'rotate', advancing: new Set() },
+    };
     return makePlan(rotate, context, context.states).steps.some(({ id }) => id === 'cp-1/rotation/services');
   };
   expect([2, 3, 4].map(restarts)).toEqual([false, true, false]);
 });
 
 test('a kubelet that has renewed its certificate at the former authority gets another one, when controller managers have the new one', async () => {
-  const made = async (): Promise<string> => (await createAuthority('kubelet-client', { cluster: 'c', now: whole.now })).certificatePem;
+  const made = async (): Promise<string> => (await createCa('kubelet-client', { cluster: 'c', now: whole.now })).certificatePem;
   const [former, kubeletSigner] = [await made(), await made()];
   const having = (certificate: string, from: Context): Context => {
     const state = from.states['w-2']!;
@@ -186,7 +190,7 @@ test('a kubelet that has renewed its certificate at the former authority gets an
 
 describe('an authority that has ended', () => {
   /** Its successor is in the state directory, and on no host. */
-  function replacing(name: Authority, stages: 1 | 2): readonly Step[] {
+  function replacing(name: CaName, stages: 1 | 2): readonly Step[] {
     const inventory = after(stages, [name]);
     const record = inventory.authorities[name]!;
     const ended = stages === 1 ? { ...record, notAfter: 0 } : { ...record, other: { ...record.other!, notAfter: 0 } };
@@ -194,7 +198,7 @@ describe('an authority that has ended', () => {
     const context: Context = {
       ...whole,
       inventory: { ...inventory, authorities: { ...inventory.authorities, [name]: { ...ended, trust } } },
-      rotating: new Set(stages === 1 ? [name] : []),
+      intent: { verb: 'rotate', advancing: new Set(stages === 1 ? [name] : []) },
     };
     return makePlan(rotate, context, context.states).steps;
   }

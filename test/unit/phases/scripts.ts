@@ -5,21 +5,26 @@ import { remove } from '../../../playbooks/remove.ts';
 import { reset } from '../../../playbooks/reset.ts';
 import { restore, restoreFromBackup } from '../../../playbooks/restore.ts';
 import { quote } from '../../../src/base/quote.ts';
-import { verifyChecks } from '../../../src/checks/verify/index.ts';
+import { encryption } from '../../../src/checks/verify/encryption.ts';
+import { execLogs } from '../../../src/checks/verify/exec-logs.ts';
 import { probeScript } from '../../../src/checks/verify/probe.ts';
-import { callerScript, observerScript } from '../../../src/checks/verify/trial-script.ts';
+import { objectsScript } from '../../../src/checks/verify/smoke-test-objects.ts';
+import { callerScript } from '../../../src/checks/verify/smoke-test-script.ts';
 import type { Host } from '../../../src/config/cluster.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
-import { stationScript } from '../../../src/checks/network/station.ts';
+import { probeAgentScript } from '../../../src/checks/network/probe-agent.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { drainScript } from '../../../src/phases/steps/drain.ts';
-import { FLANNEL_STORE_PROBE } from '../../../src/phases/flannel-store.ts';
+import { verifyChecks } from '../../../src/providers/index.ts';
+import { FLANNEL_STORE_PROBE } from '../../../src/providers/network/flannel/etcd-store.ts';
+import { deleteNode, type NodeDeletion } from '../../../src/phases/tasks/remove-node.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
-import { OURS_PROBE } from '../../../src/phases/reset/scripts.ts';
+import { INSTALLED_PROBE } from '../../../src/phases/reset/scripts.ts';
+import { membersProbe } from '../../helpers/member-lines.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { contextOf } from './context.ts';
-import { context as verifyContext } from '../verify/situation.ts';
+import { context as verifyContext, firstScriptOf } from '../verify/situation.ts';
 
 /** Three control planes with etcd as the store, whose names, addresses and labels are all what a stranger would like them to be. */
 function hostile(payload: string, { limit }: { limit?: number } = {}): Context {
@@ -42,9 +47,9 @@ function hostile(payload: string, { limit }: { limit?: number } = {}): Context {
     ...emptyState,
     units,
     probes: {
-      [NODES_PROBE.name]: hosts.map(({ name }) => `version ${name} v1.36.3`).join('\n'),
-      [OURS_PROBE.name]: `path /opt/slipway\npackage ${payload}`,
-      [MEMBERS_PROBE.name]: 'data\nmember, 0abc, started, another, https://10.0.0.9:2380, https://10.0.0.9:2379, false',
+      [NODES_PROBE.name]: nodesProbe(hosts.flatMap(({ name }) => (/\s/.test(name) ? [] : `version ${name} v1.36.3`)).join('\n')),
+      [INSTALLED_PROBE.name]: `path /opt/slipway\npackage ${payload}`,
+      [MEMBERS_PROBE.name]: membersProbe('data\nmember, 0abc, started, another, https://10.0.0.9:2380, https://10.0.0.9:2379, false'),
       [FLANNEL_STORE_PROBE.name]: '',
     },
   }));
@@ -71,27 +76,28 @@ function scriptsOf(context: Context, playbook: Parameters<typeof makePlan<Contex
       ? [[id, action.script]]
       : action.kind === 'wait'
         ? [action.condition, action.before ?? ''].map((script): [string, string] => [id, script])
-        : [],
+        : action.kind === 'local' && action.task === deleteNode.name
+          ? [[id, (action.parameters as NodeDeletion).cleanUp ?? '']]
+          : [],
   );
 }
 
 /** All that verify sends, with what it was told by hosts and by the cluster. */
 function verifyScripts(context: Context, payload: string): [string, string][] {
   const checking = verifyContext({ cluster: context.cluster, facts: context.facts, states: context.states, patience: 0 });
-  const trial = { namespace: payload, observer: context.cluster.hosts[0]!, pods: [{ name: payload, node: payload }] };
-  const probes = verifyChecks.flatMap((check): [string, string][] => [
-    ...context.cluster.hosts.flatMap((host): [string, string][] => {
+  const probes = verifyChecks.flatMap((check) =>
+    context.cluster.hosts.flatMap((host): [string, string][] => {
       const text = check.probe?.(host, checking);
       return text === undefined ? [] : [[`probe ${check.id}`, `${HTTP_GET}${text}`]];
     }),
-    ...(check.work ? [[`work ${check.id}`, check.work(trial, checking)] as [string, string]] : []),
-  ]);
+  );
+  const work = [encryption, execLogs].map((check): [string, string] => [`work ${check.id}`, firstScriptOf(check, checking, payload)]);
   const services = { echo: payload, self: payload, name: payload };
   const own = { name: payload, address: payload };
   const hostPort = { pod: payload, address: payload, port: 1 };
-  const observer = { namespace: payload, observer: payload, manifest: JSON.stringify(payload), pods: [payload] };
   return [
     ...probes,
+    ...work,
     ['probes of a host', probeScript({ a: `: ${quote(payload)}` }, 5)],
     [
       'caller',
@@ -103,12 +109,12 @@ function verifyScripts(context: Context, payload: string): [string, string][] {
         services,
         hostPort,
         outside: payload,
-        runtime: payload,
+        socket: payload,
         patience: 0,
       }),
     ],
-    ['observer', observerScript({ ...observer, work: {}, patience: 0, grace: 0, takeover: 0 })],
-    ['station', stationScript({ address: payload, token: 'abc' })],
+    ['observer', objectsScript({ namespace: payload, manifest: JSON.stringify(payload), pods: 1 })],
+    ['station', probeAgentScript({ address: payload, token: 'abc' })],
   ];
 }
 
@@ -122,8 +128,8 @@ function withNames(context: Context): Context {
     ...state,
     probes: {
       ...state.probes,
-      [NODES_PROBE.name]: names.map((name) => `version ${name} v1.36.3`).join('\n'),
-      [MEMBERS_PROBE.name]: ['data', ...members].join('\n'),
+      [NODES_PROBE.name]: nodesProbe(names.flatMap((name) => (/\s/.test(name) ? [] : `version ${name} v1.36.3`)).join('\n')),
+      [MEMBERS_PROBE.name]: membersProbe(['data', ...members].join('\n')),
     },
   }));
   const hosts = context.cluster.hosts.map((host, i) => ({ ...host, name: names[i]! }));
@@ -151,7 +157,5 @@ export function everyScript(payload: string): [string, string][] {
     ...scriptsOf(one, restore({ othersAreGone: true }, 0)),
     ...scriptsOf(hostile(payload), restoreFromBackup({ sha256: 'a'.repeat(64), size: 1, run: payload, at: 0 })),
     ...verifyScripts(hostile(payload), payload),
-    // No node that the API has is called so.
-    ['drain', drainScript({ node: payload, force: false, timeout: 1, kubelet: true })],
   ];
 }

@@ -6,7 +6,7 @@ import type { Context } from '../../../src/phases/context/context.ts';
 import { certificatesOf, wantsSignature } from '../../../src/phases/issue-certificates.ts';
 import { specDigest, unsigned } from '../../../src/pki/status.ts';
 import type { Inventory, Requested } from '../../../src/pki/types.ts';
-import { refuseUnsigned } from '../../../src/verbs/guards/unsigned.ts';
+import { refuseUnsigned } from '../../../src/checks/guards/unsigned.ts';
 import { join } from '../../../src/verbs/join.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { contextOf } from './context.ts';
@@ -77,7 +77,7 @@ describe('an authority that signs elsewhere', () => {
   });
 
   test('names what to ask it for where certificates are renewed before their time', () => {
-    const context = elsewhere({ renewing: new Set(Object.keys(whole.inventory.certificates)) });
+    const context = elsewhere({ intent: { verb: 'request', certificates: new Set(Object.keys(whole.inventory.certificates)) } });
     expect(() => planned(context)).toThrow(
       expect.objectContaining({ hint: expect.stringContaining('slipway certs requests etcd-server etcd-peer writes') }),
     );
@@ -118,6 +118,8 @@ describe('an authority that signs elsewhere', () => {
     };
     expect(wanted(context)).toEqual(['etcd-server', 'etcd-peer']);
     expect(planned(context)).toMatchObject([{ id: 'cp-1/prepare-host/rotations' }]);
-    expect(() => planned({ ...context, rotating: new Set(['etcd']) })).toThrow(expect.objectContaining({ code: 'CERTIFICATES_UNSIGNED' }));
+    expect(() => planned({ ...context, intent: { verb: 'rotate', advancing: new Set(['etcd']) } })).toThrow(
+      expect.objectContaining({ code: 'CERTIFICATES_UNSIGNED' }),
+    );
   });
 });

@@ -1,8 +1,11 @@
 import { describe, expect, test } from '@jest/globals';
 import type { Host } from '../../../src/config/cluster.ts';
 import { gather, type GatherOptions } from '../../../src/phases/context/gather.ts';
+import { providers } from '../../../src/providers/index.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
+import { membersProbe } from '../../helpers/member-lines.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { scriptedHost } from '../../helpers/scripted-host.ts';
 import { output } from '../facts/fixture.ts';
 import { clusterOf } from '../preflight/hosts.ts';
@@ -16,8 +19,9 @@ interface Asking extends Pick<GatherOptions, 'limit' | 'reach' | 'without'> {
 /** Reads three hosts of which w-1 is called something else. */
 function asking(hostname: string, { named = false, members = '', ...options }: Asking): ReturnType<typeof gather> {
   const cluster = clusterOf();
-  const nodes = `@probe ${NODES_PROBE.name}\n version cp-1 v1.36.3\n`;
+  const nodes = `@probe ${NODES_PROBE.name}\n ${nodesProbe('version cp-1 v1.36.3').replace('\n', '\n ')}\n`;
   return gather({
+    providers,
     ...options,
     cluster: { ...cluster, hosts: cluster.hosts.map((host): Host => ({ ...host, named })) },
     runner: async ({ name }) => {
@@ -35,7 +39,7 @@ function asking(hostname: string, { named = false, members = '', ...options }: A
 }
 
 test('a host that lists members of etcd which cannot be such is refused, and verbs that only look go on without it', async () => {
-  const members = '\n member, 1a, started, $(id), https://10.0.0.21:2380, https://10.0.0.21:2379, false';
+  const members = `\n ${membersProbe('member, 1a, started, $(id), https://10.0.0.21:2380, https://10.0.0.21:2379, false')}`;
   const refused: object = expect.objectContaining({ code: 'MEMBERS_REFUSED', where: { host: 'w-1' } });
   await expect(asking('w-1', { members })).rejects.toEqual(refused);
   const { context } = await asking('w-1', { members, without: 'telling' });

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import { parseAllDocuments } from 'yaml';
 import { apply } from '../../../playbooks/apply.ts';
 import { packageText, templateNames } from '../../../src/base/package-root.ts';
-import { PROGRAM_DIRECTORIES } from '../../../src/checks/preflight/fapolicyd.ts';
+import { programDirectories } from '../../../src/checks/preflight/fapolicyd.ts';
 import { CONTROL_PLANE_TAINT } from '../../../src/config/taints.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
@@ -77,7 +77,7 @@ describe('templates', () => {
       action.kind === 'file' && action.mode.startsWith('07') ? [action.path] : [],
     );
     expect(scripts).not.toEqual([]);
-    expect(scripts.filter((path) => !PROGRAM_DIRECTORIES.some((directory) => path.startsWith(`${directory}/`)))).toEqual([]);
+    expect(scripts.filter((path) => !programDirectories(contextOf()).some((directory) => path.startsWith(`${directory}/`)))).toEqual([]);
   });
 
   test('render, for a whole cluster, to files that their readers can parse', () => {

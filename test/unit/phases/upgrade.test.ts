@@ -5,19 +5,20 @@ import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
 import { rollback, upgrade } from '../../../playbooks/upgrade.ts';
-import { componentVersions } from '../../../src/artifacts/catalogue.ts';
+import { componentVersions } from '../../../src/artifacts/catalog.ts';
 import { isSlipwayError } from '../../../src/base/errors.ts';
 import type { Host } from '../../../src/config/cluster.ts';
-import { neverBegun, waitsFor } from '../../../src/engine/order.ts';
+import { unstartableSteps, waitsFor } from '../../../src/engine/order.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import type { ScriptAction, Step } from '../../../src/engine/step.ts';
-import { refuseChanges } from '../../../src/verbs/guards/changes.ts';
-import { ladder, nextVersion, refuseUnsafeRollback, refuseUnsafeVersions, waysFrom } from '../../../src/verbs/guards/versions.ts';
+import { refuseChanges } from '../../../src/checks/guards/changes.ts';
+import { ladder, nextVersion, refuseUnsafeRollback, refuseUnsafeVersions, upgradeTargets } from '../../../src/checks/guards/versions.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
 import { snapshotOf, SNAPSHOTS, UPGRADES_PROBE, versionBefore } from '../../../src/view/upgrades.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { contextOf } from './context.ts';
 import { going, telling } from './going.ts';
 import { installed } from './installed.ts';
@@ -37,7 +38,7 @@ describe('an upgrade', () => {
   const steps = stepsOf(going('1.35.4', '1.36.3'));
 
   test('has an order in which every step has its turn', () => {
-    expect(neverBegun(steps)).toEqual([]);
+    expect(unstartableSteps(steps)).toEqual([]);
   });
 
   test('saves what etcd has when all hosts have all bytes, and before anything that serves is replaced', () => {
@@ -74,7 +75,7 @@ describe('an upgrade', () => {
       hosts: cluster.hosts.map((host, i) => ({ ...host, roles: [host.roles, ['control-plane'] as const, roles][i]! })),
     }));
     const planned = stepsOf({ ...context, states: { ...context.states, 'w-2': emptyState } });
-    expect(neverBegun(planned)).toEqual([]);
+    expect(unstartableSteps(planned)).toEqual([]);
     for (const unit of ['w-2/kubelet/unit', 'w-2/kube-proxy/unit'])
       expect(['cp-1', 'w-1'].filter((server) => !isBehind(planned, unit, `${server}/kube-apiserver/serves`))).toEqual([]);
   });
@@ -87,17 +88,15 @@ describe('an upgrade', () => {
   test('does not wait for a node that is not ready to say that its pods have ended', () => {
     const away = stepsOf(telling(going('1.35.4', '1.36.3'), ['cp-1', NODES_PROBE], (told) => told.replace('w-1 True', 'w-1 Unknown')));
     const waits = (node: string): boolean =>
-      !(away.find(({ id }) => id === `cp-1/drain-nodes/drain-${node}`)!.action as ScriptAction).script.includes('--skip-wait-for-delete');
+      JSON.stringify(away.find(({ id }) => id === `cp-1/drain-nodes/drain-${node}`)!.action).includes('"kubelet":true');
     expect([waits('w-1'), waits('cp-1')]).toEqual([false, true]);
   });
 
-  test('leaves the pods of a node that is not ready their time to end, unless it is forced', () => {
-    const context = telling(going('1.35.4', '1.36.3'), ['cp-1', NODES_PROBE], (told) => told.replace('w-1 True', 'w-1 Unknown'));
-    const hurried = (force: boolean): string[] =>
-      stepsOf({ ...context, upgrading: { force, timeout: 300 } })
-        .filter(({ action }) => action.kind === 'script' && action.script.includes('--grace-period=1'))
-        .map(({ id }) => id);
-    expect([hurried(false), hurried(true)]).toEqual([[], ['cp-1/drain-nodes/drain-w-1']]);
+  test('passes --force and the timeout to its drains, and cordons only temporarily', () => {
+    const forced = stepsOf({ ...going('1.35.4', '1.36.3'), intent: { verb: 'upgrade', upgrade: { force: true, timeout: 7 } } });
+    expect(forced.find(({ id }) => id === 'cp-1/drain-nodes/drain-w-1')!.action).toMatchObject({
+      parameters: { force: true, timeout: 7, reason: 'upgrade' },
+    });
   });
 
   test('of a patch leaves the pods where they are', () => {
@@ -121,7 +120,7 @@ describe.each([
       ...cluster,
       hosts: cluster.hosts.map((host) => ({ ...host, roles: roles[host.name] ?? host.roles })),
     }));
-    const context = { ...found, upgrading: { ...found.upgrading!, back: playbook === rollback } };
+    const context = { ...found, intent: { verb: 'upgrade', upgrade: { ...found.intent.upgrade, back: playbook === rollback } } };
     const { steps } = makePlan(playbook, context, context.states);
     expect(isBehind(steps, `${member}/backup/file/etc/slipway/backup/run`, 'cp-1/kube-apiserver/serves')).toBe(true);
   });
@@ -142,7 +141,7 @@ test('a newer Slipway brings what it has newer within one version of Kubernetes 
 });
 
 test('apply saves what etcd has before it gives it another version, and only then', () => {
-  const context = { ...going('1.37.2', '1.37.2'), upgrading: undefined };
+  const context = { ...going('1.37.2', '1.37.2'), intent: { verb: 'apply' } };
   const saves = (etcd: string): boolean => {
     const { probes, units, ...state } = context.states['cp-1']!;
     const running = probes[RUNNING_PROBE.name]!.replace(/etcd .*/, `etcd ${etcd}`);
@@ -155,9 +154,9 @@ test('apply saves what etcd has before it gives it another version, and only the
 
 test('an upgrade removes what is older than the version before, at its end', () => {
   const context = going('1.36.3', '1.37.2');
-  const { artefacts, ...state } = context.states['w-1']!;
+  const { artifacts, ...state } = context.states['w-1']!;
   const old = { 'kubelet/1.35.4': 'x', 'image-pause/3.9.0': 'x', 'somebody/1.0.0': 'x' };
-  const steps = stepsOf({ ...context, states: { ...context.states, 'w-1': { ...state, artefacts: { ...artefacts, ...old } } } });
+  const steps = stepsOf({ ...context, states: { ...context.states, 'w-1': { ...state, artifacts: { ...artifacts, ...old } } } });
   const [pruned, ...others] = steps.filter(({ phase }) => phase === 'prune');
   expect([pruned?.summary, others]).toEqual(['remove kubelet 1.35.4, image-pause 3.9.0', []]);
   expect(isBehind(steps, pruned!.id, 'w-2/ready/units')).toBe(true);
@@ -165,22 +164,22 @@ test('an upgrade removes what is older than the version before, at its end', () 
 
 test('an upgrade leaves as many earlier versions as it is told to keep', () => {
   const context = going('1.36.3', '1.37.2');
-  const { artefacts, ...state } = context.states['w-1']!;
+  const { artifacts, ...state } = context.states['w-1']!;
   const old = { 'kubelet/1.34.4': 'x', 'kubelet/1.35.4': 'x', 'image-pause/3.9.0': 'x' };
-  const states = { ...context.states, 'w-1': { ...state, artefacts: { ...artefacts, ...old } } };
+  const states = { ...context.states, 'w-1': { ...state, artifacts: { ...artifacts, ...old } } };
   const pruned = (keep: number): string[] =>
-    stepsOf({ ...context, states, upgrading: { ...context.upgrading!, keep } }).flatMap(({ phase, summary }) =>
-      phase === 'prune' ? [summary] : [],
+    stepsOf({ ...context, states, intent: { verb: 'upgrade', upgrade: { ...context.intent.upgrade, keep } } }).flatMap(
+      ({ phase, summary }) => (phase === 'prune' ? [summary] : []),
     );
   expect([pruned(2), pruned(3)]).toEqual([['remove kubelet 1.34.4'], []]);
 });
 
 describe('the way back', () => {
-  const back: Context = { ...going('1.37.2', '1.36.3'), upgrading: { force: false, timeout: 300, back: true } };
+  const back: Context = { ...going('1.37.2', '1.36.3'), intent: { verb: 'upgrade', upgrade: { force: false, timeout: 300, back: true } } };
   const { steps } = makePlan(rollback, back, back.states);
 
   test('takes the nodes before the control plane, and leaves etcd', () => {
-    expect(neverBegun(steps)).toEqual([]);
+    expect(unstartableSteps(steps)).toEqual([]);
     const chain = [
       'cp-1/save-etcd/snapshot',
       'cp-1/drain-nodes/drain-cp-1',
@@ -199,7 +198,7 @@ describe('the way back', () => {
   test('begins with a node that is not ready', () => {
     const away = telling(back, ['cp-1', NODES_PROBE], (told) => told.replace('w-2 True', 'w-2 Unknown'));
     const planned = makePlan(rollback, away, away.states).steps;
-    expect(neverBegun(planned)).toEqual([]);
+    expect(unstartableSteps(planned)).toEqual([]);
     expect(isBehind(planned, 'cp-1/drain-nodes/drain-cp-1', 'cp-1/drain-nodes/uncordon-w-2')).toBe(true);
   });
 
@@ -226,8 +225,10 @@ describe('the way back', () => {
     };
     expect(refusal(back)).toBeUndefined();
     expect(refusal({ ...back, limit: ['cp-1', 'w-1'] })).toBe('NODE_TOO_NEW');
-    expect(refusal({ ...going('1.37.2', '1.35.4'), upgrading: back.upgrading })).toBe('MINOR_SKIPPED');
-    expect(refusal({ ...going('1.36.3', '1.37.2'), upgrading: back.upgrading })).toBe('NOTHING_TO_ROLL_BACK');
+    expect(refusal({ ...going('1.37.2', '1.35.4'), intent: { verb: 'upgrade', upgrade: back.intent.upgrade } })).toBe('MINOR_SKIPPED');
+    expect(refusal({ ...going('1.36.3', '1.37.2'), intent: { verb: 'upgrade', upgrade: back.intent.upgrade } })).toBe(
+      'NOTHING_TO_ROLL_BACK',
+    );
   });
 });
 
@@ -263,7 +264,7 @@ describe('what a cluster had before', () => {
     const context = runs('1.36.3', '1.35.4-to-1.36.3.db');
     const { probes, ...rest } = context.states['w-1']!;
     const lied = { ...context, states: { ...context.states, 'w-1': { ...rest, probes: { ...probes, [probe]: text } } } };
-    expect(waysFrom(lied)).toEqual(waysFrom(context));
+    expect(upgradeTargets(lied)).toEqual(upgradeTargets(context));
     expect(snapshotOf(lied, '1.36.3')).toBeUndefined();
   });
 
@@ -305,13 +306,13 @@ describe.each(['1.36.3', '1.37.2'])('an upgrade that was stopped when all had %s
   const all = going(version, version);
 
   test('goes on where the cluster file does not say so yet', () => {
-    expect(waysFrom({ ...all, versions: componentVersions('1.35.4') }).next).toBe(version);
-    expect(waysFrom(all).next).not.toBe(version);
+    expect(upgradeTargets({ ...all, versions: componentVersions('1.35.4') }).next).toBe(version);
+    expect(upgradeTargets(all).next).not.toBe(version);
   });
 
   test('goes on where a node is still cordoned by it', () => {
     const cordoned = telling(all, ['cp-1', NODES_PROBE], (told) => `${told}\ncordoned w-2 yes\nupgraded w-2 yes`);
-    expect(waysFrom(cordoned).next).toBe(version);
+    expect(upgradeTargets(cordoned).next).toBe(version);
     expect(stepsOf(cordoned).map(({ id }) => id)).toContain('cp-1/drain-nodes/uncordon-w-2');
   });
 });
@@ -357,7 +358,7 @@ describe('versions', () => {
     const context = going('1.36.3', '1.37.2');
     const { probes, ...state } = context.states['cp-1']!;
     const withKubelet = (version: string): Context => {
-      const told = probes[NODES_PROBE.name]!.replace('version w-1 v1.36.3', `version w-1 v${version}`);
+      const told = nodesProbe(`${probes[NODES_PROBE.name]}\nversion w-1 v${version}`);
       return { ...context, states: { ...context.states, 'cp-1': { ...state, probes: { ...probes, [NODES_PROBE.name]: told } } } };
     };
     expect(() => refuseUnsafeVersions(withKubelet('1.34.4'))).not.toThrow();
@@ -378,7 +379,7 @@ describe('a node that an upgrade has left behind', () => {
     );
     return telling(context, ['cp-1', NODES_PROBE], (told) => told.replace('w-1 v1.36.3', `w-1 v${version}`));
   }
-  const applying = (version: string): Context => ({ ...behind(version), upgrading: undefined });
+  const applying = (version: string): Context => ({ ...behind(version), intent: { verb: 'apply' } });
 
   test('gets no other minor by apply, which would not drain it', () => {
     expect(() => refuseChanges(applying('1.35.4'))).toThrow(
@@ -389,7 +390,7 @@ describe('a node that an upgrade has left behind', () => {
   test.each<[string, () => Context]>([
     ['by a patch', () => applying('1.36.1')],
     ['outside of the limit', () => ({ ...applying('1.35.4'), limit: ['cp-1', 'w-2'] })],
-    ['in a restore', () => ({ ...applying('1.35.4'), restoring: true })],
+    ['in a restore', () => ({ ...applying('1.35.4'), intent: { verb: 'restore', driftOnly: false } })],
     ['while no API answers', () => telling(applying('1.35.4'), ['cp-1', NODES_PROBE], () => '')],
   ])('is not in the way %s', (_, context) => {
     expect(() => refuseChanges(context())).not.toThrow();

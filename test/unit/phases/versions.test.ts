@@ -5,7 +5,7 @@ import type { Host } from '../../../src/config/cluster.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { keepingVersions, wantedVersions } from '../../../src/phases/context/versions.ts';
+import { withInstalledVersions, wantedVersions } from '../../../src/phases/context/versions.ts';
 import { driftOf } from '../../../src/verbs/drift.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
@@ -23,7 +23,7 @@ const drift = (context: Context): string[] => driftOf({ context, states: context
 
 test('repair and join keep an unlisted patch that runs, and the overrides of the cluster file', () => {
   const context = going('1.37.4', '1.37.3', '  artifacts: { versions: { runc: 1.5.5 } }');
-  expect(keepingVersions(context).hostVersions).toMatchObject({ 'w-1': { kubelet: '1.37.4', runc: '1.5.5' } });
+  expect(withInstalledVersions(context).hostVersions).toMatchObject({ 'w-1': { kubelet: '1.37.4', runc: '1.5.5' } });
 });
 
 test('an upgrade to an unlisted patch installs its binaries', () => {
@@ -45,13 +45,13 @@ describe('a stopped upgrade', () => {
       return { ...states, 'cp-1': { ...rest, units, links: left } };
     });
     expect(drift(broken)).toEqual(expect.arrayContaining(['cp-1/kube-apiserver/link/kube-apiserver', 'cp-1/kubelet/link/kubelet']));
-    const kept = keepingVersions(broken);
+    const kept = withInstalledVersions(broken);
     const targets = makePlan(apply, kept, kept.states).steps.flatMap(({ action }) => (action.kind === 'link' ? [action.target] : []));
     expect(targets).toEqual(expect.arrayContaining(['../kube-apiserver/1.37.2/kube-apiserver', '../kubelet/1.36.3/kubelet']));
   });
 
   test('gives a host that joins what the oldest API server has', () => {
-    const { hostVersions } = keepingVersions(halfway((states) => ({ ...states, 'w-2': emptyState })));
+    const { hostVersions } = withInstalledVersions(halfway((states) => ({ ...states, 'w-2': emptyState })));
     expect(Object.entries(hostVersions!).map(([name, { kubelet }]) => `${name} ${kubelet}`)).toEqual([
       'cp-1 1.36.3',
       'w-1 1.36.3',
@@ -64,7 +64,9 @@ test('a worker that joins through one control plane gets no newer version than t
   const context = halfway((states) => ({ ...states, 'w-2': emptyState }));
   const hosts = context.cluster.hosts.map((host): Host => (host.name === 'w-1' ? { ...host, roles: ['control-plane'] } : host));
   const { 'w-1': _, ...states } = context.states;
-  expect(keepingVersions({ ...context, cluster: { ...context.cluster, hosts }, states }).hostVersions!['w-2']!.kubelet).toBe('1.36.3');
+  expect(withInstalledVersions({ ...context, cluster: { ...context.cluster, hosts }, states }).hostVersions!['w-2']!.kubelet).toBe(
+    '1.36.3',
+  );
 });
 
 test('etcd is never taken back behind its data', () => {
@@ -86,7 +88,7 @@ test.each(['w-2', 'cp-1'])('%s gets the etcd of the members when it becomes one,
     'cp-1': { ...emptyState, probes: { [RUNNING_PROBE.name]: 'runs etcd 3.6.18' } },
     'w-1': { ...emptyState, probes: { [RUNNING_PROBE.name]: 'runs etcd 3.7.4', [MEMBERS_PROBE.name]: 'data' } },
   };
-  for (const versions of [wantedVersions({ ...context, states }), keepingVersions({ ...context, states }).hostVersions!]) {
+  for (const versions of [wantedVersions({ ...context, states }), withInstalledVersions({ ...context, states }).hostVersions!]) {
     expect(versions[name]!.etcd).toBe('3.7.4');
     if (name !== 'cp-1') expect(versions['cp-1']!.etcd).toBe('3.6.18');
   }

@@ -1,18 +1,18 @@
 import { X509Certificate, createPrivateKey } from 'node:crypto';
 import { beforeAll, describe, expect, test } from '@jest/globals';
-import { createAuthority, signer, type AuthorityPair, type Signer } from '../../../src/pki/authorities.ts';
+import { createCa, signer, type CaPair, type Signer } from '../../../src/pki/ca.ts';
 import { issueCertificate } from '../../../src/pki/issue.ts';
 import { authorities, type CertificateSpec } from '../../../src/pki/types.ts';
 import { anySpec, spec } from './specs.ts';
 
 const now = Date.parse('2027-03-01T12:00:00.250Z');
 const day = 86_400_000;
-const pairs = new Map<string, AuthorityPair & { notAfter: number }>();
+const pairs = new Map<string, CaPair & { notAfter: number }>();
 const signers = new Map<string, Signer>();
 
 beforeAll(async () => {
   for (const name of authorities) {
-    pairs.set(name, await createAuthority(name, { cluster: 'prod', now }));
+    pairs.set(name, await createCa(name, { cluster: 'prod', now }));
     signers.set(name, await signer(pairs.get(name)!));
   }
 });

@@ -113,5 +113,5 @@ test('the successor of a lost CA signs as soon as it exists, and nothing of the 
   await rotate(state, authorities, 3);
   expect(early.verify(new X509Certificate(await state.signingCertificate('kubernetes')).publicKey)).toBe(true);
   expect(beingRecovered(state.inventory())).toEqual([]);
-  for (const name of authorities) expect(await state.authorityCertificate(name)).not.toContain(await lost.authorityCertificate(name));
+  for (const name of authorities) expect(await state.caCertificate(name)).not.toContain(await lost.caCertificate(name));
 });

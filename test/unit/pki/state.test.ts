@@ -31,7 +31,7 @@ async function open(cluster = 'prod'): Promise<State> {
 /** A directory with everything in it, written and closed. */
 async function filled(): Promise<State> {
   const state = await open();
-  await state.createAuthority('kubernetes');
+  await state.createCa('kubernetes');
   await state.createSecret('service-account.key');
   await state.createSecret('encryption-key');
   await state.issue('cp-1', spec());
@@ -63,7 +63,7 @@ describe('opening', () => {
     const after = await open();
     expect(after.inventory()).toEqual(before.inventory());
     expect(Object.keys(after.inventory().certificates)).toEqual(['cp-1/kube-apiserver']);
-    expect(await after.authorityKey('kubernetes')).toBe(await before.authorityKey('kubernetes'));
+    expect(await after.caKey('kubernetes')).toBe(await before.caKey('kubernetes'));
     expect(await after.secretBytes('encryption-key')).toEqual(await before.secretBytes('encryption-key'));
     expect(after.warnings).toEqual([]);
   });
@@ -87,13 +87,13 @@ describe('what is kept', () => {
   test('is excluded from version control again after it was extracted from a backup', async () => {
     await filled();
     await rm(join(directory, '.gitignore'));
-    await (await open()).createAuthority('front-proxy');
+    await (await open()).createCa('front-proxy');
     expect(await readFile(join(directory, '.gitignore'), 'utf8')).toBe('*\n');
   });
 
   test('does not include the key of any leaf', async () => {
     const state = await open();
-    await state.createAuthority('kubernetes');
+    await state.createCa('kubernetes');
     const { keyPem, certificatePem } = await state.issue('cp-1', spec());
     await state.close();
     expect(state.issued('cp-1', 'kube-apiserver')).toMatchObject({ keyPem, certificatePem });
@@ -108,7 +108,7 @@ describe('what is kept', () => {
     const state = await openState(directory, { cluster: 'prod', now: () => now });
     opened.push(state);
     const remembered = async (): Promise<string | undefined> => (await open()).inventory().certificates['cp-1/kube-apiserver']!.endedSha256;
-    await state.createAuthority('kubernetes');
+    await state.createCa('kubernetes');
     await state.issue('cp-1', spec({ maxDays: 365 }));
     const ended = await state.issue('cp-1', spec({ maxDays: 365 }));
     expect(await remembered()).toBeUndefined();
@@ -120,7 +120,7 @@ describe('what is kept', () => {
 
   test('names what was issued by the digests of the delivered files', async () => {
     const state = await open();
-    await state.createAuthority('kubernetes');
+    await state.createCa('kubernetes');
     const first = await state.issue('cp-1', spec());
     expect(state.inventory().certificates['cp-1/kube-apiserver']).toMatchObject({
       generation: 1,
@@ -147,7 +147,7 @@ describe('what is kept', () => {
     const now = Date.UTC(2026, 11, 18);
     const state = await openState(directory, { cluster: 'prod', now: () => now });
     opened.push(state);
-    await state.createAuthority('kubernetes');
+    await state.createCa('kubernetes');
     const lasts = async (host: string): Promise<number> => ((await state.issue(host, spec({ maxDays: 365 }))).notAfter - now) / 86_400_000;
     const days = [await lasts('cp-1'), await lasts('cp-2'), await lasts('cp-3')];
     expect(new Set(days.map(Math.floor)).size).toBe(3);
@@ -157,11 +157,11 @@ describe('what is kept', () => {
 
   test('is made once: authorities and secrets stay what they are', async () => {
     const state = await open();
-    await Promise.all([state.createAuthority('etcd'), state.createAuthority('etcd'), state.createSecret('encryption-key')]);
-    const [authority, key] = [await state.authorityCertificate('etcd'), await state.secretBytes('encryption-key')];
-    await state.createAuthority('etcd');
+    await Promise.all([state.createCa('etcd'), state.createCa('etcd'), state.createSecret('encryption-key')]);
+    const [authority, key] = [await state.caCertificate('etcd'), await state.secretBytes('encryption-key')];
+    await state.createCa('etcd');
     await state.createSecret('encryption-key');
-    expect(await state.authorityCertificate('etcd')).toBe(authority);
+    expect(await state.caCertificate('etcd')).toBe(authority);
     expect(await state.secretBytes('encryption-key')).toEqual(key);
     expect(state.inventory().secrets['encryption-key']).toEqual({ generation: 1, sha256: sha256(key) });
   });
@@ -183,7 +183,7 @@ describe('what is kept', () => {
 
   test('records many certificates at once in few writes, and each before it is handed out', async () => {
     const state = await open();
-    await state.createAuthority('kubernetes');
+    await state.createCa('kubernetes');
     await Promise.all(
       Array.from({ length: 12 }, async (_, i) => {
         const pair = await state.issue(`w-${i}`, spec());
@@ -197,7 +197,7 @@ describe('what is kept', () => {
 
   test('lets the event loop turn while it issues many certificates: locks on hosts live on heartbeats', async () => {
     const state = await open();
-    await state.createAuthority('kubernetes');
+    await state.createCa('kubernetes');
     const hosts = Array.from({ length: 150 }, (_, i) => `w-${i}`);
     const issuing = Promise.all(hosts.map((host) => state.issue(host, spec())));
     let [issued, mostInOneTurn] = [0, 0];
@@ -264,35 +264,35 @@ describe('two writers', () => {
 
   test('the second is told who holds the directory and what to do', async () => {
     const first = await open();
-    await first.createAuthority('etcd');
+    await first.createCa('etcd');
     const second = await open();
-    await expect(second.createAuthority('kubernetes')).rejects.toMatchObject({
+    await expect(second.createCa('kubernetes')).rejects.toMatchObject({
       code: 'STATE_LOCKED',
       category: 'locked',
       message: expect.stringContaining(`process ${process.pid} on `),
     });
     expect(second.inventory().authorities.etcd).toBeDefined();
     await first.close();
-    await second.createAuthority('kubernetes');
+    await second.createCa('kubernetes');
     expect(Object.keys((await open()).inventory().authorities).sort()).toEqual(['etcd', 'kubernetes']);
   });
 
   test('a change planned from what has changed since is refused', async () => {
     const [first, second] = [await open(), await open()];
-    await first.createAuthority('etcd');
+    await first.createCa('etcd');
     await first.close();
-    const attempts = await Promise.allSettled([second.createAuthority('etcd'), second.issue('cp-1', spec({ authority: 'etcd' }))]);
+    const attempts = await Promise.allSettled([second.createCa('etcd'), second.issue('cp-1', spec({ authority: 'etcd' }))]);
     for (const attempt of attempts) expect(attempt).toMatchObject({ status: 'rejected', reason: { code: 'STATE_CHANGED' } });
     expect(await readdir(join(directory, 'authorities'))).toHaveLength(2);
   });
 
   test('who takes the lock and then plans sees the change', async () => {
     const [first, second] = [await open(), await open()];
-    await first.createAuthority('etcd');
+    await first.createCa('etcd');
     await first.close();
     expect(await second.lock()).toEqual({ changed: true });
     expect(second.inventory().authorities).toEqual(first.inventory().authorities);
-    await second.createAuthority('kubernetes');
+    await second.createCa('kubernetes');
     expect(Object.keys((await open()).inventory().authorities).sort()).toEqual(['etcd', 'kubernetes']);
   });
 
@@ -301,7 +301,7 @@ describe('two writers', () => {
     const [first, second] = [await open(), await open()];
     await first.claim();
     await expect(second.claim()).rejects.toMatchObject({ code: 'STATE_LOCKED' });
-    await first.createAuthority('etcd');
+    await first.createCa('etcd');
     await first.close();
     await expect(second.claim()).rejects.toMatchObject({ code: 'STATE_CHANGED', category: 'locked' });
   });
@@ -346,7 +346,7 @@ describe('two writers', () => {
 test('what was never made is a mistake of ours, said so', async () => {
   const state = await open();
   await expect(state.secretBytes('encryption-key')).rejects.toMatchObject({ code: 'BUG' });
-  await expect(state.authorityKey('etcd')).rejects.toMatchObject({ code: 'BUG' });
+  await expect(state.caKey('etcd')).rejects.toMatchObject({ code: 'BUG' });
   await expect(state.issue('cp-1', spec())).rejects.toMatchObject({ code: 'BUG' });
 });
 
@@ -355,16 +355,16 @@ describe('a rotation', () => {
     const state = await filled();
     await state.close();
     const now = await open();
-    const bundle = async (): Promise<string> => (await now.authorityCertificate('kubernetes')) + (await now.authorityCertificate('etcd'));
-    await now.createAuthority('etcd');
+    const bundle = async (): Promise<string> => (await now.caCertificate('kubernetes')) + (await now.caCertificate('etcd'));
+    await now.createCa('etcd');
     await now.secretDocument('client-ca.crt', bundle);
-    const [old, oldKey] = [await now.authorityCertificate('kubernetes'), await now.authorityKey('kubernetes')];
+    const [old, oldKey] = [await now.caCertificate('kubernetes'), await now.caKey('kubernetes')];
     const advance = async (): Promise<string> => {
       await now.advance(new Set(['kubernetes']), new Map([['client-ca.crt', bundle]]));
       expect((await now.secretBytes('client-ca.crt')).toString()).toBe(await bundle());
       // Whoever opens it next, after a kill for instance, finds the same.
       expect((await openState(directory, { cluster: 'prod' })).inventory()).toEqual(now.inventory());
-      return now.authorityCertificate('kubernetes');
+      return now.caCertificate('kubernetes');
     };
 
     const both = await advance();

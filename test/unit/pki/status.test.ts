@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals';
-import { createAuthority, signer, type Signer } from '../../../src/pki/authorities.ts';
+import { createCa, signer, type Signer } from '../../../src/pki/ca.ts';
 import { issueCertificate } from '../../../src/pki/issue.ts';
 import { certificateStatus, specDigest, specFields, type CertificateQuestion } from '../../../src/pki/status.ts';
 import { authorities, type CertificateSpec, type Issued } from '../../../src/pki/types.ts';
@@ -58,7 +58,7 @@ describe('a certificate is left alone', () => {
 
   test('right after it was issued, whatever was asked for', async () => {
     const signers = new Map<string, Signer>();
-    for (const name of authorities) signers.set(name, await signer(await createAuthority(name, { cluster: 'prod', now })));
+    for (const name of authorities) signers.set(name, await signer(await createCa(name, { cluster: 'prod', now })));
     for (let seed = 1000; seed < 1015; seed++) {
       const wanted = anySpec(seed);
       const signing = signers.get(wanted.authority)!;

@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, test } from '@jest/globals';
 import { DNS_CACHE, DNS_CACHE_FILE } from '../../../src/components/dns-cache.ts';
-import { DNS_CACHE_PODS_PROBE } from '../../../src/view/dns-cache-pods.ts';
+import { ALL_TASKS } from '../../../src/providers/runtime/containerd/containerd.ts';
+import { DNS_CACHE_PODS, dnsCachePodsProbe } from '../../../src/view/dns-cache-pods.ts';
 import { clusterOf, findings } from './hosts.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'slipway-dns-cache-'));
@@ -27,7 +28,7 @@ function task(pid: number, pod: string, { first = '', type = 'sandbox', runtime 
 }
 
 test.each(['sh', 'bash'])('%s finds the pods that run and name the cache, where there is one', (shell) => {
-  const script = DNS_CACHE_PODS_PROBE.script.replaceAll(/\/(run|proc|etc\/slipway)\//g, `${root}$&`);
+  const script = dnsCachePodsProbe(ALL_TASKS).script.replaceAll(/\/(run|proc|etc\/slipway)\//g, `${root}$&`);
   const printed = (): string => spawnSync(shell, ['-c', script], { encoding: 'utf8' }).stdout;
   task(1, 'shop/stopped', {});
   task(2, 'shop/web', { first: DNS_CACHE });
@@ -48,9 +49,9 @@ test.each([
   ['{ nodeLocalCache: false }', 'slipway-verify-1a2b/echo-0', 0],
 ])('with coredns: %s, the pod %s that asks the cache makes %i refusals', (coredns, pod, refusals) => {
   const cluster = clusterOf(`  addons: { coredns: ${coredns} }`);
-  expect(findings({ cluster, probes: { 'w-1': { [DNS_CACHE_PODS_PROBE.name]: pod } } })).toHaveLength(refusals);
+  expect(findings({ cluster, probes: { 'w-1': { [DNS_CACHE_PODS]: pod } } })).toHaveLength(refusals);
 });
 
 test('a repair is not refused for pods that ask a cache which it leaves where it is', () => {
-  expect(findings({ probes: { 'w-1': { [DNS_CACHE_PODS_PROBE.name]: 'shop/web' } }, keepsSpecifications: true })).toEqual([]);
+  expect(findings({ probes: { 'w-1': { [DNS_CACHE_PODS]: 'shop/web' } }, intent: { verb: 'repair' } })).toEqual([]);
 });

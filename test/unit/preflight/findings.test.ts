@@ -459,6 +459,14 @@ const situations: Readonly<Record<string, Situation>> = {
     facts: { 'w-1': traces(['slipway', '/var/lib/slipway'], ['containerd', '/usr/lib/systemd/system/containerd.service']) },
   },
   'fapolicyd at work': { facts: { 'w-1': change({ fapolicyd: true }) } },
+  'an external runtime without its socket': {
+    cluster: clusterOf('  runtime: { kind: external, socket: /run/crio/crio.sock }'),
+    probes: { 'w-1': { 'runtime-socket': 'missing' } },
+  },
+  'a firewall and a custom CNI plugin': {
+    cluster: clusterOf('  network: { provider: none }'),
+    facts: { 'w-1': (facts) => ({ ...facts, firewall: { ...facts.firewall, ufw: true } }) },
+  },
 };
 
 const seen = Object.entries(situations).map(([title, situation]) => ({ title, lines: findings(situation) }));

@@ -1,12 +1,14 @@
-import { componentVersions } from '../../../src/artifacts/catalogue.ts';
+import { componentVersions } from '../../../src/artifacts/catalog.ts';
 import { preflightContext } from '../../../src/checks/preflight/context.ts';
 import { preflight } from '../../../src/checks/preflight/index.ts';
 import type { Measured } from '../../../src/checks/network/measured.ts';
+import { podNetworkOf } from '../../../src/components/provider.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
 import { parseCluster } from '../../../src/config/parse.ts';
 import { emptyState, type HostState } from '../../../src/engine/state.ts';
 import type { Facts } from '../../../src/facts/facts.ts';
-import { normalise } from '../../../src/phases/context/normalise.ts';
+import { normalize } from '../../../src/phases/context/normalize.ts';
+import { providers } from '../../../src/providers/index.ts';
 
 const GiB = 2 ** 30;
 
@@ -101,7 +103,7 @@ export interface Situation {
   probes?: Partial<Record<Name, HostState['probes']>>;
   /** The kernel parameters of `w-1`. */
   sysctls?: HostState['sysctls'];
-  keepsSpecifications?: boolean;
+  intent?: Context['intent'];
 }
 
 /** Every finding as one line: severity, check, hosts, what, and the way out behind `->`. */
@@ -121,8 +123,11 @@ export function findings({
   );
   const states = Object.fromEntries(Object.entries(probes).map(([name, printed]) => [name, { ...emptyState, probes: printed }]));
   if (sysctls) states['w-1'] = { ...emptyState, sysctls };
-  const settled = normalise(cluster, gathered);
-  const context = preflightContext({ ...settled, ...run, states, versions: componentVersions(cluster.kubernetes.version) }, network);
+  const settled = normalize(cluster, gathered, podNetworkOf({ cluster, providers }));
+  const context = preflightContext(
+    { ...settled, ...run, providers, states, versions: componentVersions(cluster.kubernetes.version) },
+    network,
+  );
   return preflight({ ...context, ownVersion: '0.1.0' }).map(
     ({ severity, check, hosts: names, what, hint }) => `${severity} ${check} [${names.join(' ')}] ${what} -> ${hint}`,
   );

@@ -1,8 +1,9 @@
 import { describe, expect, test } from '@jest/globals';
 import { findingText, type Finding } from '../../../src/checks/check.ts';
 import { preflightChecks, preflightError } from '../../../src/checks/preflight/index.ts';
-import { componentVersions } from '../../../src/artifacts/catalogue.ts';
+import { componentVersions } from '../../../src/artifacts/catalog.ts';
 import { preflightContext } from '../../../src/checks/preflight/context.ts';
+import { providers } from '../../../src/providers/index.ts';
 import { clusterOf, healthy } from './hosts.ts';
 
 describe('preflightError', () => {
@@ -47,6 +48,7 @@ test('what is asked of hosts is derived from the components', () => {
   const settled = { ...cluster, hosts: cluster.hosts.map((host) => ({ ...host, privateAddress: host.address })) };
   const facts = { 'cp-1': healthy('cp-1', '10.0.0.11'), 'w-1': healthy('w-1', '10.0.0.21') };
   const { requiredPorts, ownProcesses, installs } = preflightContext({
+    providers,
     cluster: settled,
     facts,
     versions: componentVersions(cluster.kubernetes.version),

@@ -4,13 +4,13 @@ import { describe, expect, test } from '@jest/globals';
 import { packageRoot } from '../../../src/base/package-root.ts';
 import { preflightChecks } from '../../../src/checks/preflight/index.ts';
 import { upgradeChecks } from '../../../src/checks/upgrade/index.ts';
-import { verifyChecks } from '../../../src/checks/verify/index.ts';
 import { preflightError } from '../../../src/checks/preflight/index.ts';
 import { checkCode } from '../../../src/checks/check.ts';
 import { checkTables } from '../../../src/cli/result/check-tables.ts';
 import { rowsIn } from '../../../src/cli/result/error-code.ts';
 import { exitCodeOf } from '../../../src/cli/result/exit-code.ts';
-import { verifyError } from '../../../src/verbs/verify.ts';
+import { verifyChecks } from '../../../src/providers/index.ts';
+import { verifyError } from '../../../src/checks/verify/run.ts';
 import type { Category } from '../../../src/base/errors.ts';
 
 const root = packageRoot();

@@ -32,6 +32,8 @@ describe('rooms', () => {
     ['src/components/x.ts', "import { specDigest } from '../pki/status.ts';", 'components may import only types from pki'],
     ['src/components/x.ts', "import { type A, b } from '../artifacts/types.ts';", 'components may import only types from artifacts'],
     ['playbooks/x.ts', "import { etcd } from '../src/components/etcd.ts';", 'playbooks may not import from components'],
+    ['src/phases/x.ts', "import { providers } from '../providers/index.ts';", 'phases may not import from providers'],
+    ['src/checks/x.ts', "import { providers } from '../providers/index.ts';", 'checks may not import from providers'],
     ['src/phases/x.ts', "import { main } from '../cli/main.ts';", 'phases may not import from cli'],
     ['src/cli/x.ts', "import { x } from '../../test/helpers/sshd.ts';", 'lies in no room that cli may import from'],
     ['src/facts/x.ts', "import { NodeSSH } from 'node-ssh';", 'node-ssh belongs to remote'],
@@ -52,6 +54,29 @@ describe('rooms', () => {
     ['test/unit/x.test.ts', "import { main } from '../../src/cli/main.ts';"],
   ])('allowed: %s: %s', async (file, code) => {
     expect(await lint(file, code)).toEqual([]);
+  });
+});
+
+describe('names of providers and add-ons', () => {
+  const namesIn = async (file, code) =>
+    (await lint(file, code)).flatMap((message) => /^slipway\/generic: .*"(.*)"/.exec(message)?.[1] ?? []);
+
+  test.each([
+    ['src/phases/x.ts', 'export const hasKubeRouter = true;', 'KubeRouter'],
+    ['src/checks/x.ts', "export const unit = 'flanneld.service';", 'flannel'],
+    ['src/verbs/x.ts', '// HAProxy reloads.', 'HAProxy'],
+    ['src/engine/x.ts', 'export const path = `/opt/${1}/runc`;', 'runc'],
+    ['src/phases/x.ts', "export * from './containerd.ts';", 'containerd'],
+    ['src/checks/x.ts', 'export const { metricsServer } = { METRICS: 1 } as never;', 'metricsServer'],
+  ])('are an error in %s: %s', async (file, code, name) => {
+    expect(await namesIn(file, code)).toEqual([name]);
+  });
+
+  test.each([
+    ['src/providers/x.ts', "export const unit = 'flanneld.service';"],
+    ['src/phases/x.ts', 'export const runCommand = { truncate: 1, containerData: 2, ctrl: 3 };'],
+  ])('are not found in %s: %s', async (file, code) => {
+    expect(await namesIn(file, code)).toEqual([]);
   });
 });
 

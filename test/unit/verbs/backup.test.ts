@@ -3,9 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Writable } from 'node:stream';
 import { describe, expect, test } from '@jest/globals';
-import type { Artefact } from '../../../src/artifacts/types.ts';
+import type { Artifact } from '../../../src/artifacts/types.ts';
 import { sha256Of } from '../../../src/base/digest.ts';
 import { gather, type GatherOptions } from '../../../src/phases/context/gather.ts';
+import { providers } from '../../../src/providers/index.ts';
 import { backup } from '../../../src/verbs/backup.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
@@ -44,9 +45,10 @@ describe('after a rollback, which leaves etcd at the newer minor,', () => {
   ])('a fresh host that is to get the data of etcd %s gets %s, as it is locked', async (restoredEtcd, version) => {
     const facts = await readFile(join(import.meta.dirname, '../../fixtures/facts/bookworm.txt'), 'utf8');
     const { context: found } = await gather({
+      providers,
       ...{ cluster: { ...context.cluster, hosts: context.cluster.hosts.slice(0, 1) }, restoredEtcd, emit: () => {} },
       runner: async () => ({ run: async () => ({ stdout: `${facts}=====state=====\n=====stamp=====\n` }) }),
-      store: { known: async (artefacts: readonly Artefact[]) => artefacts },
+      store: { known: async (artifacts: readonly Artifact[]) => artifacts },
       state: { inventory: () => ({ authorities: {}, secrets: {} }) },
     } as unknown as GatherOptions);
     expect(found.hostVersions!['cp-1']!.etcd).toBe(version);

@@ -1,19 +1,21 @@
 import { X509Certificate } from 'node:crypto';
 import { expect, test } from '@jest/globals';
-import { createAuthority } from '../../../src/pki/authorities.ts';
+import { createCa } from '../../../src/pki/ca.ts';
 import { needsRenewal } from '../../../src/verbs/certificates.ts';
-import { endOf, heldIn } from '../../../src/view/certificates.ts';
+import { endOf, parseHostCertificates } from '../../../src/view/certificates.ts';
 
 test('what hosts print of their certificates is read file by file, whatever is missing or broken among them', async () => {
-  const { certificatePem, notAfter } = await createAuthority('etcd', { cluster: 'c', now: Date.UTC(2026, 11, 18) });
+  const { certificatePem, notAfter } = await createCa('etcd', { cluster: 'c', now: Date.UTC(2026, 11, 18) });
   const broken = certificatePem.replace(/\n\w{20}/, '\n');
   const printed = `@/gone\n@/there\n${certificatePem}@/broken\n${broken}@/chain\n${certificatePem}${broken}`;
-  const ends = ['/gone', '/there', '/broken', '/chain'].map((path) => heldIn(printed)({ name: 'any', certificatePath: path }).notAfter);
+  const ends = ['/gone', '/there', '/broken', '/chain'].map(
+    (path) => parseHostCertificates(printed)({ name: 'any', certificatePath: path }).notAfter,
+  );
   expect(ends).toEqual([undefined, notAfter, undefined, notAfter]);
 });
 
 test('a certificate that ends at no time is none', async () => {
-  const { certificatePem } = await createAuthority('etcd', { cluster: 'c', now: Date.UTC(2026, 11, 18) });
+  const { certificatePem } = await createCa('etcd', { cluster: 'c', now: Date.UTC(2026, 11, 18) });
   const bytes = new X509Certificate(certificatePem).raw.toString('latin1').replaceAll(/\d{12}Z/g, '999999999999Z');
   const text = Buffer.from(bytes, 'latin1')
     .toString('base64')

@@ -6,8 +6,10 @@ import { fixedValues, MADE_WITH, MADE_WITH_PROBE, madeWithText } from '../../../
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
-import { refuseChanges, refuseMistaken, refuseMistakenServer } from '../../../src/verbs/guards/changes.ts';
-import { strayWarnings } from '../../../src/verbs/guards/strays.ts';
+import { refuseChanges, refuseMisidentifiedHosts, refuseMisidentifiedServer } from '../../../src/checks/guards/changes.ts';
+import { unmanagedWarnings } from '../../../src/checks/guards/unmanaged-nodes.ts';
+import { membersProbe } from '../../helpers/member-lines.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { contextOf } from '../phases/context.ts';
 
 const VERSION = contextOf().versions.kubernetes;
@@ -68,7 +70,7 @@ describe('what a running cluster cannot change', () => {
   });
 
   test('a restore on hosts of another version is not sent to an upgrade that needs etcd', () => {
-    const context = { ...contextOf('  kubernetes: { version: 1.36.3 }'), restoring: true };
+    const context = { ...contextOf('  kubernetes: { version: 1.36.3 }'), intent: { verb: 'restore', driftOnly: false } };
     expect(refusals(running(context))).toEqual([
       expect.stringMatching(/^VERSION_FIXED .* -> an upgrade cannot resume or roll back while etcd is down: .*slipway reset/),
     ]);
@@ -235,16 +237,16 @@ describe('what a running cluster cannot change', () => {
     });
 
     test('is not removed under another name', () => {
-      expect(() => refuseMistaken({ ...installedAs('w-1', 'db-1'), limit: ['w-1'] })).toThrow('was installed as db-1');
-      expect(() => refuseMistaken({ ...installedAs('w-1', 'db-1'), limit: ['w-2'] })).not.toThrow();
+      expect(() => refuseMisidentifiedHosts({ ...installedAs('w-1', 'db-1'), limit: ['w-1'] })).toThrow('was installed as db-1');
+      expect(() => refuseMisidentifiedHosts({ ...installedAs('w-1', 'db-1'), limit: ['w-2'] })).not.toThrow();
     });
 
     test('two addresses that were mixed up lead to no reset of the control plane for a worker', () => {
       const swapped = installedAs('w-1', 'cp-1', installedAs('cp-1', 'w-1'));
       expect(refusals(swapped)).toEqual(Array(2).fill(expect.stringContaining('correct the addresses')));
-      expect(() => refuseMistakenServer({ ...swapped, limit: ['w-1'] })).toThrow('w-1 was installed as cp-1');
-      expect(() => refuseMistakenServer(swapped)).not.toThrow();
-      expect(() => refuseMistakenServer({ ...installedAs('w-1', 'cp-1', installedAs('cp-1', 'cp-1')), limit: ['w-1'] })).not.toThrow();
+      expect(() => refuseMisidentifiedServer({ ...swapped, limit: ['w-1'] })).toThrow('w-1 was installed as cp-1');
+      expect(() => refuseMisidentifiedServer(swapped)).not.toThrow();
+      expect(() => refuseMisidentifiedServer({ ...installedAs('w-1', 'cp-1', installedAs('cp-1', 'cp-1')), limit: ['w-1'] })).not.toThrow();
     });
 
     test('another address of a member of etcd', () => {
@@ -257,7 +259,7 @@ describe('what a running cluster cannot change', () => {
             ['cp-2', '10.0.0.99'],
           ].map(([name, at], i) => `member, ${i}abc, started, ${name}, https://${at}:2380, https://${at}:2379, false`),
         ].join('\n');
-        return { ...of, states: { 'cp-1': { ...emptyState, probes: { [MEMBERS_PROBE.name]: members } } } };
+        return { ...of, states: { 'cp-1': { ...emptyState, probes: { [MEMBERS_PROBE.name]: membersProbe(members) } } } };
       };
       const own = of.cluster.hosts[0]!.privateAddress!;
       expect(refusals(list(own))).toEqual([]);
@@ -270,7 +272,7 @@ describe('what a running cluster cannot change', () => {
   describe('another backend of flannel', () => {
     const changed = (backend: string): Context => {
       const of = running(contextOf(`  network: { flannel: { backend: ${backend} } }`));
-      const nodes = ['cp-1', 'w-1', 'w-2'].map((name) => `backend ${name} vxlan\nversion ${name} v${VERSION}`).join('\n');
+      const nodes = nodesProbe(['cp-1', 'w-1', 'w-2'].map((name) => `backend ${name} vxlan\nversion ${name} v${VERSION}`).join('\n'));
       return {
         ...of,
         states: { ...of.states, 'cp-1': { ...of.states['cp-1']!, probes: { ...of.states['cp-1']!.probes, [NODES_PROBE.name]: nodes } } },
@@ -293,7 +295,7 @@ describe('what a running cluster cannot change', () => {
       };
       expect(refusals(told('active'))).toEqual([expect.stringMatching(/^OUTAGE_NOT_ACCEPTED .* and w-1 has another one/)]);
       expect(refusals(told('activating'))).toEqual([]);
-      expect(refusals({ ...told('active'), restoring: true })).toEqual([]);
+      expect(refusals({ ...told('active'), intent: { verb: 'restore', driftOnly: false } })).toEqual([]);
     });
 
     test('is for all nodes or none, whoever accepts what', () => {
@@ -322,15 +324,15 @@ describe('what a running cluster cannot change', () => {
     expect(refusals({ ...of, facts, states })).toEqual([
       'ROLE_CHANGED w-1 is worker in the cluster file, and still has the role control-plane and etcd in the cluster -> write its roles as they were, remove it with slipway remove w-1, then add it with its new roles: slipway join',
     ]);
-    expect(() => refuseMistaken({ ...of, facts, states, limit: ['w-1'] })).toThrow('still has the role control-plane and etcd');
-    expect(() => refuseMistaken({ ...of, facts, states, limit: ['w-2'] })).not.toThrow();
+    expect(() => refuseMisidentifiedHosts({ ...of, facts, states, limit: ['w-1'] })).toThrow('still has the role control-plane and etcd');
+    expect(() => refuseMisidentifiedHosts({ ...of, facts, states, limit: ['w-2'] })).not.toThrow();
   });
 
   test('the removal of a dead worker that etcd lists as a member', () => {
-    const members = 'member, 1abc, started, w-1, https://10.0.0.21:2380, x, false';
+    const members = membersProbe('member, 1abc, started, w-1, https://10.0.0.21:2380, x, false');
     const context = { ...contextOf(), states: { 'cp-1': { ...emptyState, probes: { members } } } };
-    expect(() => refuseMistaken({ ...context, limit: ['w-1'] })).toThrow('still has the role etcd');
-    expect(() => refuseMistaken({ ...context, limit: ['w-2'] })).not.toThrow();
+    expect(() => refuseMisidentifiedHosts({ ...context, limit: ['w-1'] })).toThrow('still has the role etcd');
+    expect(() => refuseMisidentifiedHosts({ ...context, limit: ['w-2'] })).not.toThrow();
   });
 
   test('the name that nodes still reach the API at, unless it stays in the certificates', () => {
@@ -359,32 +361,32 @@ describe('what a running cluster cannot change', () => {
 });
 
 describe('what left the file', () => {
-  const nodes = ['cp-1', 'w-1', 'w-2', 'w-9'].map((name) => `version ${name} v${VERSION}`).join('\n');
+  const nodes = nodesProbe(['cp-1', 'w-1', 'w-2', 'w-9'].map((name) => `version ${name} v${VERSION}`).join('\n'));
   const told = (more: Partial<Context> = {}): Context => ({
     ...contextOf(),
     states: {
       'cp-1': {
         ...emptyState,
-        probes: { nodes, members: 'data\nmember, 1a, started, cp-9, https://10.0.0.99:2380, https://10.0.0.99:2379, false' },
+        probes: { nodes, members: membersProbe('data\nmember, 1a, started, cp-9, https://10.0.0.99:2380, https://10.0.0.99:2379, false') },
       },
     },
     ...more,
   });
 
   test('is named', () => {
-    expect(strayWarnings(told())).toEqual([
+    expect(unmanagedWarnings(told())).toEqual([
       {
         message: 'cp-9 and w-9 are nodes or etcd members of the cluster, and not in the cluster file: nothing is done to them',
         hint: 'add them to the file again; to take one out of the cluster, slipway remove cp-9 after that, with --dead where it is gone or was removed that way before a restore: until then its kubelet keeps its access',
       },
     ]);
-    expect(strayWarnings(contextOf())).toEqual([]);
+    expect(unmanagedWarnings(contextOf())).toEqual([]);
   });
 
   test('is not guessed while a host has no known name', () => {
     const of = told();
     const hosts = of.cluster.hosts.map((host) => (host.name === 'w-2' ? { ...host, name: '10.0.0.22', named: false } : host));
     const { 'w-2': _, ...facts } = of.facts;
-    expect(strayWarnings({ ...of, cluster: { ...of.cluster, hosts }, facts })).toEqual([]);
+    expect(unmanagedWarnings({ ...of, cluster: { ...of.cluster, hosts }, facts })).toEqual([]);
   });
 });

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { apply } from '../../../playbooks/apply.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
-import { refuseMissingFlagFiles } from '../../../src/verbs/guards/flag-files.ts';
+import { refuseMissingFlagFiles } from '../../../src/checks/guards/flag-files.ts';
 import { contextOf } from '../phases/context.ts';
 
 /** Every host has the files of this machine. */

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals';
 import type { ClusterTraces } from '../../../src/facts/facts.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { idFrom } from '../../../src/phases/context/identity.ts';
-import { identityProblem, type IdentityOptions } from '../../../src/verbs/guards/identity.ts';
+import { identityProblem, type IdentityOptions } from '../../../src/checks/guards/identity.ts';
 import { contextOf } from '../phases/context.ts';
 import { digest, installed } from '../phases/installed.ts';
 

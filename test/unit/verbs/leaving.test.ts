@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import { emptyState } from '../../../src/engine/state.ts';
-import { refuseEndpoint } from '../../../src/verbs/guards/leaving.ts';
+import { refuseEndpoint } from '../../../src/checks/guards/leaving.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
 import { contextOf } from '../phases/context.ts';
 

@@ -1,9 +1,9 @@
 import { expect, test } from '@jest/globals';
 import { apply } from '../../../playbooks/apply.ts';
-import { BOOT_UNIT_FILE, LET_IN } from '../../../src/components/forwarding.ts';
+import { BOOT_UNIT_FILE, APPLY_FIREWALL_RULES } from '../../../src/components/forwarding.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import type { HostState } from '../../../src/engine/state.ts';
-import { refuseClosingNodePorts } from '../../../src/verbs/guards/node-ports.ts';
+import { refuseClosingNodePorts } from '../../../src/checks/guards/node-ports.ts';
 import { contextOf, statesAfter } from '../phases/context.ts';
 
 // The suite `firewalls` covers the refusal with a real API. These cases must be decided without reading Services.
@@ -13,7 +13,7 @@ async function check({ spec = '', ufw = true, restricted = false } = {}): Promis
   const fresh = contextOf(spec);
   const { steps } = makePlan(apply, fresh, {});
   const installed = statesAfter(steps, {})['w-1']!;
-  const removed = restricted ? [LET_IN] : [LET_IN, BOOT_UNIT_FILE];
+  const removed = restricted ? [APPLY_FIREWALL_RULES] : [APPLY_FIREWALL_RULES, BOOT_UNIT_FILE];
   const state: HostState = {
     ...installed,
     files: Object.fromEntries(Object.entries(installed.files).filter(([path]) => !removed.includes(path))),

@@ -9,6 +9,7 @@ import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { remove } from '../../../src/verbs/remove.ts';
 import { noting, type VerbPipeline } from '../../../src/verbs/run.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { contextOf } from '../phases/context.ts';
 
 const directory = await mkdtemp(join(tmpdir(), 'slipway-noting-'));
@@ -33,7 +34,7 @@ const emptyCluster = {
 
 test('nobody is asked to agree to the removal of a host whose line cannot leave the file', async () => {
   await writeFile(file, 'spec:\n  hosts:\n    - { name: w-1, ssh: &ssh { port: 2 } }\n    - { name: w-2, ssh: *ssh }\n');
-  const states = { 'cp-1': { ...emptyState, probes: { [NODES_PROBE.name]: 'ready w-1 True' } } };
+  const states = { 'cp-1': { ...emptyState, probes: { [NODES_PROBE.name]: nodesProbe('ready w-1 True') } } };
   const context = { ...contextOf(), states, observer: 'cp-1', limit: ['w-1'] };
   const open: Partial<OpenCluster> = {
     ...{ file, cluster: context.cluster, limit: context.limit, emit: () => {}, stop: new AbortController().signal },

@@ -3,9 +3,10 @@ import { remove } from '../../../playbooks/remove.ts';
 import { makePlan } from '../../../src/engine/plan.ts';
 import { emptyState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { refuseLiveNodes } from '../../../src/verbs/guards/live-nodes.ts';
-import { readLocalData, refuseStrandingData } from '../../../src/verbs/guards/local-data.ts';
+import { refuseLiveNodes } from '../../../src/checks/guards/live-nodes.ts';
+import { readLocalData, refuseStrandingData } from '../../../src/checks/guards/local-data.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { scriptedHost } from '../../helpers/scripted-host.ts';
 import { contextOf } from '../phases/context.ts';
 
@@ -18,7 +19,7 @@ function removing(ready = 'True', nodes = ['cp-1', 'w-1', 'w-2']): Context {
     ...contextOf(),
     observer: 'cp-1',
     limit: ['w-2'],
-    states: { 'cp-1': { ...emptyState, probes: { [NODES_PROBE.name]: lines.join('\n') } } },
+    states: { 'cp-1': { ...emptyState, probes: { [NODES_PROBE.name]: nodesProbe(lines.join('\n')) } } },
   };
 }
 
@@ -40,7 +41,7 @@ describe('removing a node with volumes', () => {
       .on(/persistentvolumes.*continue=more/, page([stored]))
       .on('persistentvolumes', page([], 'more'))
       .on('spec.nodeName%3Dw-2', page(pods));
-    return { ...context, localData: await readLocalData(context, { runner: async () => host }) };
+    return { ...context, intent: { verb: 'remove', localData: await readLocalData(context, { runner: async () => host }) } };
   }
   const stepsOf = (context: Context) => makePlan(remove({ dead: false, force: false, timeout: 300 }), context, context.states).steps;
   const deletions = (context: Context): string[] => stepsOf(context).flatMap(({ deletes = [] }) => deletes.map(({ what }) => what));
@@ -64,11 +65,11 @@ describe('removing a node with volumes', () => {
     ['a disk that other nodes of the zone can attach', volume({ csi: {}, ...on('a', 'zone') })],
     ['an unused local volume', volume({ local: {}, ...on('w-2') }, 'Available')],
   ])('is allowed with %s', async (_, stored) => {
-    expect((await read(stored)).localData).toEqual([]);
+    expect((await read(stored)).intent.localData).toEqual([]);
   });
 
   test('is allowed with a local volume of another node', async () => {
-    expect((await read(volume({ local: {}, ...on('w-1') }), [])).localData).toEqual([]);
+    expect((await read(volume({ local: {}, ...on('w-1') }), [])).intent.localData).toEqual([]);
   });
 
   test('is refused when no pod uses the volume, also after the Node object was deleted', async () => {

@@ -87,7 +87,7 @@ test('an API server keeps its version, whatever the cluster file says', async ()
   expect(plan.steps).toEqual((await proposed(edited(''))).plan.steps);
 });
 
-test('an API server of a version that is not in the catalogue does not get that of the cluster file', async () => {
+test('an API server of a version that is not in the catalog does not get that of the cluster file', async () => {
   const unknown = (context: Context): Context => telling(context, ['cp-1', RUNNING_PROBE], (told) => told.replace(VERSION, '1.99.0'));
   await expect(proposed(unknown(edited('')))).rejects.toMatchObject({ code: 'ARTIFACT_VERSION_UNKNOWN' });
   await expect(proposed(unknown(edited('', 'worker')))).resolves.toBeDefined();

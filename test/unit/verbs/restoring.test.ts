@@ -5,6 +5,8 @@ import { makePlan } from '../../../src/engine/plan.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { planning, type Wanted } from '../../../src/verbs/planning.ts';
+import { API_DOWN } from '../../helpers/scripted-api.ts';
+import { scriptedHost } from '../../helpers/scripted-host.ts';
 import { contextOf } from '../phases/context.ts';
 import { installed } from '../phases/installed.ts';
 
@@ -17,6 +19,8 @@ async function gathered(found: Context, wanted: Wanted): Promise<{ context: Cont
   const open = {
     cluster: found.cluster,
     locate: () => ({}),
+    sourceTools: () => ({}),
+    runner: async (host: string) => scriptedHost(host).on('', API_DOWN),
     gather: async () => ({ context: found, states: found.states, stamps: {} }),
     emit: ({ message }: { message: string }) => warnings.push(message),
   } as unknown as OpenCluster;
@@ -27,7 +31,8 @@ describe('a restore', () => {
   test('does not need the manifests, and has none by which it could delete what it has brought back', async () => {
     const lost = contextOf('  addons: { manifests: [/gone] }');
     await expect(gathered(lost, {})).rejects.toMatchObject({ code: 'MANIFEST_UNREADABLE' });
-    for (const found of [contextOf(), lost]) expect((await gathered(found, { restoring: true })).context.manifests).toBeUndefined();
+    for (const found of [contextOf(), lost])
+      expect((await gathered(found, { intent: { verb: 'restore', driftOnly: false } })).context.userAddons).toBeUndefined();
   });
 
   test('goes on without the access key of a bucket, and leaves hosts the one that they have', async () => {
@@ -35,7 +40,7 @@ describe('a restore', () => {
     await expect(gathered(fresh, {})).rejects.toMatchObject({ code: 'BACKUP_FILE_UNREADABLE' });
     const running = installed({ ...fresh, ownFiles: new Map([['credentials:0', Buffer.from('id\nsecret\n')]]) }).context;
     for (const found of [fresh, running]) {
-      const { context, warnings } = await gathered(found, { restoring: true });
+      const { context, warnings } = await gathered(found, { intent: { verb: 'restore', driftOnly: false } });
       expect(warnings).toEqual([expect.stringContaining('/gone, which the hosts need for their backups, cannot be read')]);
       const playbooks = [restoreFromBackup({ sha256: 'a'.repeat(64), size: 1, run: 'r1', at: 0 }), apply];
       const ids = playbooks.flatMap((playbook) => makePlan(playbook, context, context.states).steps.map(({ id }): string => id));

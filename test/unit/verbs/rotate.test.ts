@@ -8,8 +8,8 @@ import type { EngineEvent } from '../../../src/engine/events.ts';
 import * as engine from '../../../src/engine/pipeline.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
 import { certificatesOf } from '../../../src/phases/issue-certificates.ts';
-import { createAuthority } from '../../../src/pki/authorities.ts';
-import { givenAuthority } from '../../../src/pki/given.ts';
+import { createCa } from '../../../src/pki/ca.ts';
+import { readImportedCa } from '../../../src/pki/imported-ca.ts';
 import { rotatedSecrets, stageOf, type Rotatable } from '../../../src/pki/rotation.ts';
 import { openState, type State } from '../../../src/pki/state.ts';
 import { unsigned } from '../../../src/pki/status.ts';
@@ -40,7 +40,7 @@ let warnings: EngineEvent[];
 /** All that a run does to the state directory, without hosts. */
 async function runPipeline(pipeline: VerbPipeline): Promise<unknown> {
   const gathered = await pipeline.gather();
-  const rotating = [...gathered.context.rotating!];
+  const rotating = [...gathered.context.intent.advancing];
   runs.push(rotating.map((name) => `${stageOf(state.inventory(), name)} ${name}`).join(', '));
   if (rotating.length === 0 && lacksSignatures) throw unsigned(['cp-1/etcd-peer']);
   if (asks && !(await pipeline.confirm({ steps: [] } as never, gathered))) return { kind: 'declined' };
@@ -89,8 +89,8 @@ async function interrupted(after: number, ...what: Parameters<typeof rotated>): 
 
 /** An authority of this cluster comes to sign elsewhere. */
 async function withoutKey(name: 'kubernetes' | 'etcd'): Promise<void> {
-  const { certificatePem } = await createAuthority(name, { cluster: 'company', now: Date.now() });
-  await state.useAuthority(name, await givenAuthority(name, { certificate: certificatePem }, Date.now()));
+  const { certificatePem } = await createCa(name, { cluster: 'company', now: Date.now() });
+  await state.installCa(name, await readImportedCa(name, { certificate: certificatePem }, Date.now()));
   for (let stage = 0; stage < 4; stage++) await state.advance(new Set([name]), new Map());
 }
 
@@ -103,7 +103,7 @@ beforeEach(async () => {
   jest.spyOn(Date, 'now').mockImplementation(() => now + later);
   root = await mkdtemp(join(tmpdir(), 'slipway-rotate-'));
   state = await openState(join(root, 'state'), { cluster: 'c' });
-  for (const name of authorities) await state.createAuthority(name);
+  for (const name of authorities) await state.createCa(name);
   for (const name of rotatedSecrets) await state.createSecret(name);
   for (const spec of certificatesOf(fresh, host)) await state.issue(host.name, spec);
 });

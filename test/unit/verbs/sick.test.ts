@@ -2,28 +2,32 @@ import { setImmediate } from 'node:timers/promises';
 import { describe, expect, jest, test } from '@jest/globals';
 import { SlipwayError } from '../../../src/base/errors.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { IMAGES_PROBE } from '../../../src/phases/runtime.ts';
-import { createAuthority } from '../../../src/pki/authorities.ts';
+import { createCa } from '../../../src/pki/ca.ts';
+import { IMAGES_PROBE } from '../../../src/providers/runtime/containerd/steps.ts';
 import { certificates } from '../../../src/verbs/certificates.ts';
 import { examine, type Examined } from '../../../src/verbs/doctor.ts';
 import type { OpenCluster } from '../../../src/verbs/open/cluster.ts';
 import { status, type Problem } from '../../../src/verbs/status.ts';
 import { verify } from '../../../src/verbs/verify.ts';
+import { emptyState } from '../../../src/engine/state.ts';
+import { nodesOutputOf } from '../../../src/view/nodes-probe.ts';
 import { NODES_PROBE } from '../../../src/view/nodes.ts';
 import { RUNNING_PROBE } from '../../../src/view/running.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
+import { withApi } from '../../helpers/scripted-api.ts';
 import { scriptedHost } from '../../helpers/scripted-host.ts';
 import { contextOf } from '../phases/context.ts';
 import { installed } from '../phases/installed.ts';
 
-const DEPLOYMENT = '{"spec":{},"status":{"availableReplicas":1}}\n@pods\n';
+const DEPLOYMENT = '{"spec":{},"status":{"availableReplicas":1}}';
 const WELL: Readonly<Record<string, string>> = {
   'api-server': 'readyz check passed',
-  coredns: DEPLOYMENT,
   snapshots: `schedule waiting\nscheduled ${contextOf().now / 1000}`,
 };
 
 /** A cluster that was gathered like this, and whose hosts answer each probe as `prints` has it, or that all is well. */
 function opened(context: Context, prints: Readonly<Record<string, string>> = {}): OpenCluster {
+  const { nodes = [] } = nodesOutputOf(context.states['cp-1'] ?? emptyState);
   const answer = (script: string): string =>
     [...script.matchAll(/@probe %s\\n' ([\w-]+)/g)].map(([, id]) => `@probe ${id}\n${prints[id!] ?? WELL[id!] ?? 'HTTP 200'}\n`).join('');
   const open: Partial<OpenCluster> = {
@@ -32,7 +36,8 @@ function opened(context: Context, prints: Readonly<Record<string, string>> = {})
     state: { directory: '/nowhere' } as OpenCluster['state'],
     gather: async () => ({ context, states: context.states, stamps: {} }),
     runner: async (host) =>
-      scriptedHost(host)
+      withApi({ nodes, pods: [] }, scriptedHost(host))
+        .on('deployments/coredns', DEPLOYMENT)
         .on('@problem', { code: 1 })
         .on('', (script) => `${answer(script)}\n@probe end\n`),
   };
@@ -45,7 +50,7 @@ function running(probes: Readonly<Record<string, Readonly<Record<string, string>
   const nodes = context.cluster.hosts.map(({ name }) => `ready ${name} True\nversion ${name} v${context.versions.kubelet}`).join('\n');
   const states = Object.entries(context.states).map(([name, state]) => [
     name,
-    { ...state, probes: { ...state.probes, [NODES_PROBE.name]: nodes, ...probes[name] } },
+    { ...state, probes: { ...state.probes, [NODES_PROBE.name]: nodesProbe(nodes), ...probes[name] } },
   ]);
   return { ...context, states: Object.fromEntries(states) as Context['states'] };
 }
@@ -90,7 +95,7 @@ test.each([
   const context = running({
     'cp-1': {
       [RUNNING_PROBE.name]: `runs kube-apiserver ${version}`,
-      [NODES_PROBE.name]: ['cp-1', 'w-1', 'w-2'].map((name) => `ready ${name} True\nversion ${name} v${version}`).join('\n'),
+      [NODES_PROBE.name]: nodesProbe(['cp-1', 'w-1', 'w-2'].map((name) => `ready ${name} True\nversion ${name} v${version}`).join('\n')),
     },
     'w-1': { [RUNNING_PROBE.name]: 'runs kubelet 1.36.3' },
   });
@@ -154,7 +159,7 @@ test('a cluster is not well while nothing is known of its nodes', async () => {
 
 test('certificates that have expired on hosts are named first and once, whatever was issued since', async () => {
   const context = running();
-  const { certificatePem } = await createAuthority('etcd', { cluster: 'c', now: context.now - 3662 * 86_400_000 });
+  const { certificatePem } = await createCa('etcd', { cluster: 'c', now: context.now - 3662 * 86_400_000 });
   const held = ['kube-proxy', 'kubelet'].map((name) => `@/etc/kubernetes/pki/${name}.crt\n${certificatePem}`).join('\n');
   const { report } = await status(opened(context, { certificates: held, 'api-server': 'refused' }), { drift: false });
   expect(report.problems.slice(0, 2)).toMatchObject([
@@ -219,9 +224,7 @@ test('the node of a host that a limit leaves unread is no stranger, though the f
   const inventory = { ...all.inventory, certificates: {} };
   const context = { ...all, cluster: { ...all.cluster, hosts }, facts, inventory, nodeNames: { [last.address]: name } };
   const isStranger = async (known: Context): Promise<boolean> =>
-    JSON.stringify(await verify(opened(known, { nodes: all.states['cp-1']!.probes[NODES_PROBE.name]! }), { deep: false })).includes(
-      'not in the cluster file',
-    );
+    JSON.stringify(await verify(opened(known), { deep: false })).includes('not in the cluster file');
   expect([await isStranger(context), await isStranger({ ...context, nodeNames: {} })]).toEqual([false, true]);
 });
 
@@ -237,7 +240,7 @@ describe('certificates and keys', () => {
     [31, []],
     [29, [{ severity: 'error', hosts: ['w-1'], what: 'a certificate expires within 30 days', next: 'slipway certs renew' }]],
   ])('a certificate with %i days left', async (days, expected) => {
-    const { certificatePem } = await createAuthority('etcd', { cluster: 'c', now: context.now + (days - 3650) * 86_400_000 });
+    const { certificatePem } = await createCa('etcd', { cluster: 'c', now: context.now + (days - 3650) * 86_400_000 });
     const problems = await problemsOf(context, { certificates: `@/etc/kubernetes/pki/kube-proxy.crt\n${certificatePem}` });
     expect(problems.filter(({ what }) => what.includes('certificate'))).toMatchObject(
       expected.map((problem) => ({ ...problem, hosts: expect.arrayContaining(problem.hosts) })),

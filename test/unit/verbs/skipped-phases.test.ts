@@ -39,8 +39,12 @@ test.each([
   ['network', true, true],
 ])('nodes do not get ahead of the API servers: without %s, on the way back %s', (phase, back, refused) => {
   const upgrading = { back, force: false, timeout: 300 };
-  const context = { ...(back ? going('1.36.3', '1.35.4') : going('1.35.4', '1.36.3')), upgrading };
-  const check = checking(context, { playbook: back ? rollback : upgrade, upgrading, skipPhase: [phase] });
+  const context = { ...(back ? going('1.36.3', '1.35.4') : going('1.35.4', '1.36.3')), intent: { verb: 'upgrade', upgrade: upgrading } };
+  const check = checking(context, {
+    playbook: back ? rollback : upgrade,
+    intent: { verb: 'upgrade', upgrade: upgrading },
+    skipPhase: [phase],
+  });
   if (refused) expect(check).toThrow('nodes would run a newer version than the API servers');
   else expect(check).not.toThrow();
 });

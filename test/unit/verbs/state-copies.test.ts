@@ -46,7 +46,7 @@ describe('copies of the state directory on the hosts', () => {
     return {
       make: (secret: string) =>
         run(async ({ state }) => {
-          await state.createAuthority('kubernetes');
+          await state.createCa('kubernetes');
           await state.secretDocument(secret, () => secret);
         }),
       push: (...to: string[]) =>

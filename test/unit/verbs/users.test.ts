@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { clusterAdmins } from '../../../src/components/groups.ts';
 import { clientCertificate } from '../../../src/components/kubernetes-client.ts';
-import { createAuthority } from '../../../src/pki/authorities.ts';
-import { givenAuthority } from '../../../src/pki/given.ts';
+import { createCa } from '../../../src/pki/ca.ts';
+import { readImportedCa } from '../../../src/pki/imported-ca.ts';
 import { operatorKubeconfig, refuseOtherUsers } from '../../../src/pki/kubeconfig.ts';
 import { openState, type State } from '../../../src/pki/state.ts';
 import { userCredential, type Credential } from '../../../src/verbs/users/credential.ts';
@@ -30,7 +30,7 @@ beforeEach(async () => {
   stored = [];
   root = await mkdtemp(join(tmpdir(), 'slipway-users-'));
   state = await openState(join(root, 'state'), { cluster: 'c' });
-  await state.createAuthority('kubernetes');
+  await state.createCa('kubernetes');
 });
 afterEach(async () => {
   await state.close();
@@ -92,8 +92,8 @@ test('an annotation on a binding in a namespace does not choose the group of a c
 });
 
 test('with an external CA, the signing request stays the same until it is answered', async () => {
-  const { certificatePem } = await createAuthority('kubernetes', { cluster: 'company', now: Date.now() });
-  await state.useAuthority('kubernetes', await givenAuthority('kubernetes', { certificate: certificatePem }, Date.now()));
+  const { certificatePem } = await createCa('kubernetes', { cluster: 'company', now: Date.now() });
+  await state.installCa('kubernetes', await readImportedCa('kubernetes', { certificate: certificatePem }, Date.now()));
   await expect(give(viewer)).rejects.toMatchObject({ code: 'CERTIFICATES_UNSIGNED' });
   const first = await state.openRequests();
   await expect(give(viewer)).rejects.toMatchObject({ code: 'CERTIFICATES_UNSIGNED' });

@@ -1,17 +1,18 @@
 import { describe, expect, test } from '@jest/globals';
 import { freePort } from '../../../src/checks/verify/host-port.ts';
-import { verifyChecks } from '../../../src/checks/verify/index.ts';
 import { verdict, failing, warning } from '../../../src/checks/verify/verify.ts';
 import { declarations, unitsIn } from '../../../src/components/declare.ts';
 import { KUBELET_IDENTITY } from '../../../src/components/kubelet.ts';
-import type { Cluster } from '../../../src/config/cluster.ts';
 import { emptyState } from '../../../src/engine/state.ts';
+import { verifyChecks } from '../../../src/providers/index.ts';
 import { MEMBERS_PROBE } from '../../../src/view/members.ts';
+import { nodesProbe } from '../../helpers/node-lines.ts';
 import { clusterOf, hosts } from '../preflight/hosts.ts';
-import { createAuthority, signer } from '../../../src/pki/authorities.ts';
+import { createCa, signer } from '../../../src/pki/ca.ts';
 import { issueCertificate } from '../../../src/pki/issue.ts';
 import { spec } from '../pki/specs.ts';
 import type { Inventory } from '../../../src/pki/types.ts';
+import { membersProbe } from '../../helpers/member-lines.ts';
 import { ask, context, NOW, quick, trialOf, type Situation } from './situation.ts';
 
 const DAY = 24 * 60 * 60 * 1000;
@@ -104,72 +105,6 @@ describe('units', () => {
       expect(without('kube-apiserver.service', 'kube-apiserver-fence.service')).toEqual(
         Array(2).fill('fail cp-1: kube-apiserver.service is inactive'),
       );
-    });
-  });
-});
-
-describe('nodes', () => {
-  const fine = ['cp-1', 'w-1', 'w-2'].map((name) => `version ${name} v1.37.4\nready ${name} True kubelet is posting ready status`);
-  const asked = (text: string) => ask('nodes', { printed: { 'cp-1': text } });
-
-  test('pass when all are Ready with the right version', () => {
-    expect(asked(fine.join('\n'))).toMatchObject({ ok: 'pass', message: '3 nodes Ready, v1.37.4' });
-  });
-
-  test.each([
-    ['is not registered', [fine[0], fine[1]], /^w-2: the node is not registered$/],
-    [
-      'is NotReady',
-      [fine[0], fine[1], 'version w-2 v1.37.4\nready w-2 False cni+plugin+not+initialized'],
-      /^w-2: the node is NotReady \(cni plugin not initialized\)$/,
-    ],
-    [
-      'no longer reports',
-      [fine[0], fine[1], 'version w-2 v1.37.4\nready w-2 Unknown Kubelet+stopped+posting'],
-      /^w-2: the node is Unknown/,
-    ],
-    ['has another version', [fine[0], fine[1], 'version w-2 v1.35.4\nready w-2 True'], /^w-2: the kubelet is v1\.35\.4, not v1\.37\.4$/],
-  ])('name the one that %s', (_, lines, message) => {
-    const result = asked(lines.join('\n'));
-    expect(result.ok).toBe('fail');
-    expect(result.message).toMatch(message);
-  });
-
-  test('know hosts of the file that were left out', () => {
-    const printed = { 'cp-1': [...fine, 'version w-3 v1.37.4', 'ready w-3 Unknown'].join('\n') };
-    expect(ask('nodes', { printed, leftOut: ['w-3'] }).ok).toBe('pass');
-    expect(ask('nodes', { printed }).ok).toBe('warn');
-  });
-
-  test('are judged on hosts that could not be read too, whose nodes are no strangers', () => {
-    const unread = (named: boolean) => [
-      { host: { ...context().cluster.hosts[1]!, name: named ? 'w-3' : '10.0.0.23', named }, why: 'silent' },
-    ];
-    const w3 = 'version w-3 v1.37.4\nready w-3 Unknown';
-    const printed = { 'cp-1': [...fine, w3].join('\n') };
-    expect(ask('nodes', { printed, unread: unread(true) }).message).toMatch(/^w-3: the node is Unknown/);
-    expect(ask('nodes', { printed, unread: unread(false) }).ok).toBe('pass');
-    expect(ask('nodes', { printed: { 'cp-1': `${printed['cp-1']}\nversion x v1.37.4` }, unread: unread(false) }).ok).toBe('warn');
-  });
-
-  test('warn of strangers, of cordoned nodes and of pressure', () => {
-    const result = asked(
-      [...fine, 'version x v1.37.4\nready x True', 'cordoned w-1 -', 'trouble w-2 DiskPressure kubelet+has+disk+pressure'].join('\n'),
-    );
-    expect(result.ok).toBe('warn');
-    expect(result.message).toBe(
-      'w-1: the node is cordoned: it gets no new pods; w-2: DiskPressure: kubelet has disk pressure; x: a node that is not in the cluster file',
-    );
-  });
-
-  test('lead from a stranger to the command that refuses its kubelet', () => {
-    expect(asked([...fine, 'version x v1.37.4\nready x True'].join('\n')).hint).toMatch(/^add it to the file again.*remove x .*--dead/);
-  });
-
-  test('are not judged when no API server tells about them', () => {
-    expect(asked('The connection to the server was refused')).toMatchObject({
-      ok: 'untried',
-      message: expect.stringContaining('not tried'),
     });
   });
 });
@@ -342,10 +277,10 @@ describe('the pod network', () => {
   });
 
   test('names the node that is cut off, not its innocent neighbours', () => {
-    const trial = trialOf({
+    const smokeTest = trialOf({
       broken: ({ from, to, kind }) => (kind === 'pod' && from !== to && [from, to].includes('w-1') ? TIMEOUT : undefined),
     });
-    expect(ask('pod-network', { trial })).toMatchObject({
+    expect(ask('pod-network', { smokeTest })).toMatchObject({
       ok: 'fail',
       message: 'w-1: pods here and pods on other nodes do not reach each other',
       evidence: expect.stringContaining('cp-1 to w-1 (10.244.1.5): context deadline exceeded'),
@@ -353,36 +288,38 @@ describe('the pod network', () => {
   });
 
   test('says it of the whole network when no node reaches another', () => {
-    const trial = trialOf({ broken: ({ from, to, kind }) => (kind === 'pod' && from !== to ? TIMEOUT : undefined) });
-    expect(ask('pod-network', { trial }).message).toBe('cp-1, w-1 and w-2: no pod reaches a pod on another node');
+    const smokeTest = trialOf({ broken: ({ from, to, kind }) => (kind === 'pod' && from !== to ? TIMEOUT : undefined) });
+    expect(ask('pod-network', { smokeTest }).message).toBe('cp-1, w-1 and w-2: no pod reaches a pod on another node');
   });
 
   test('names the pair when only one way is broken', () => {
-    const trial = trialOf({ broken: ({ from, to, kind }) => (kind === 'pod' && from === 'cp-1' && to === 'w-2' ? TIMEOUT : undefined) });
-    expect(ask('pod-network', { trial }).message).toBe('cp-1: a pod here does not reach the pod on w-2');
+    const smokeTest = trialOf({
+      broken: ({ from, to, kind }) => (kind === 'pod' && from === 'cp-1' && to === 'w-2' ? TIMEOUT : undefined),
+    });
+    expect(ask('pod-network', { smokeTest }).message).toBe('cp-1: a pod here does not reach the pod on w-2');
   });
 
   test('does not take the answer of a wrong pod for an answer', () => {
-    const trial = trialOf({});
+    const smokeTest = trialOf({});
     const calls = {
-      ...trial.calls,
-      'cp-1': trial.calls['cp-1']!.map((call) => (call.kind === 'pod' && call.to === 'echo-2' ? { ...call, answer: 'echo-1' } : call)),
+      ...smokeTest.calls,
+      'cp-1': smokeTest.calls['cp-1']!.map((call) => (call.kind === 'pod' && call.to === 'echo-2' ? { ...call, answer: 'echo-1' } : call)),
     };
-    expect(ask('pod-network', { trial: { ...trial, calls } })).toMatchObject({
+    expect(ask('pod-network', { smokeTest: { ...smokeTest, calls } })).toMatchObject({
       ok: 'fail',
       evidence: 'cp-1 to w-2 (10.244.2.5): echo-1 answered',
     });
   });
 
   test('tells a host that does not reach its own pod from a broken network', () => {
-    const trial = trialOf({ broken: ({ from, kind }) => (from === 'w-1' && kind === 'host' ? 'no answer within 3 s' : undefined) });
-    expect(ask('pod-network', { trial }).message).toBe('w-1: the host does not reach its own pod');
+    const smokeTest = trialOf({ broken: ({ from, kind }) => (from === 'w-1' && kind === 'host' ? 'no answer within 3 s' : undefined) });
+    expect(ask('pod-network', { smokeTest }).message).toBe('w-1: the host does not reach its own pod');
   });
 
   test('is judged among the nodes whose pods run; the others are named by the check of pods', () => {
-    const trial = trialOf({ without: { 'w-1': 'Pending: ErrImageNeverPull' } });
-    expect(ask('pod-network', { trial })).toMatchObject({ ok: 'pass', message: '4 pairs of 2 nodes' });
-    expect(ask('pods', { trial })).toMatchObject({
+    const smokeTest = trialOf({ without: { 'w-1': 'Pending: ErrImageNeverPull' } });
+    expect(ask('pod-network', { smokeTest })).toMatchObject({ ok: 'pass', message: '4 pairs of 2 nodes' });
+    expect(ask('pods', { smokeTest })).toMatchObject({
       ok: 'fail',
       message: 'w-1: no pod starts: Pending: ErrImageNeverPull',
       hint: expect.stringMatching(/slipway apply imports it again; if not.*image_manager.*image-coredns:kept.*restart kubelet$/),
@@ -390,9 +327,11 @@ describe('the pod network', () => {
   });
 
   test('loses large packets only: that is what is said', () => {
-    const trial = trialOf({ broken: ({ from, to, kind }) => (kind === 'large' && from === 'w-1' && to === 'w-2' ? TIMEOUT : undefined) });
-    expect(ask('pod-network', { trial }).ok).toBe('pass');
-    expect(ask('packet-size', { trial })).toMatchObject({
+    const smokeTest = trialOf({
+      broken: ({ from, to, kind }) => (kind === 'large' && from === 'w-1' && to === 'w-2' ? TIMEOUT : undefined),
+    });
+    expect(ask('pod-network', { smokeTest }).ok).toBe('pass');
+    expect(ask('packet-size', { smokeTest })).toMatchObject({
       ok: 'fail',
       message: 'w-1: small packets reach the pod on w-2, large ones do not',
       hint: expect.stringContaining('MTU'),
@@ -408,12 +347,12 @@ describe('names and Services', () => {
     ['lookup of echo.a.b at 10.96.0.10: NXDOMAIN', /CoreDNS answers, but does not know a newly created Service/],
     ['no answer within 7 s', /resolve the name of a Service, but do not reach it/],
   ])('"%s" is told apart', (answer, message) => {
-    expect(ask('dns', { trial: dnsFails(answer) }).message).toMatch(message);
+    expect(ask('dns', { smokeTest: dnsFails(answer) }).message).toMatch(message);
   });
 
   test('a domain in which every name leads somewhere is named, with its nodes', () => {
-    const trial = trialOf({ broken: ({ from, kind }) => (kind === 'search' && from !== 'cp-1' ? 'corp.test=192.0.2.1' : undefined) });
-    expect(ask('dns', { trial })).toMatchObject({
+    const smokeTest = trialOf({ broken: ({ from, kind }) => (kind === 'search' && from !== 'cp-1' ? 'corp.test=192.0.2.1' : undefined) });
+    expect(ask('dns', { smokeTest })).toMatchObject({
       ok: 'warn',
       message: 'w-1 and w-2: every name under corp.test resolves to 192.0.2.1, and pods search that domain first for external names',
       hint: expect.stringContaining('/etc/resolv.conf'),
@@ -421,26 +360,28 @@ describe('names and Services', () => {
   });
 
   test('a Service that does not work is not blamed on names or hairpins as well', () => {
-    const trial = trialOf({
+    const smokeTest = trialOf({
       broken: ({ from, kind }) =>
         from === 'w-1' && ['dns', 'service', 'self', 'host-service'].includes(kind) ? 'context deadline exceeded' : undefined,
     });
-    expect(ask('services', { trial })).toMatchObject({ ok: 'fail', message: expect.stringMatching(/^w-1: /) });
-    expect(ask('dns', { trial }).ok).toBe('pass');
-    expect(ask('hairpin', { trial }).ok).toBe('pass');
+    expect(ask('services', { smokeTest })).toMatchObject({ ok: 'fail', message: expect.stringMatching(/^w-1: /) });
+    expect(ask('dns', { smokeTest }).ok).toBe('pass');
+    expect(ask('hairpin', { smokeTest }).ok).toBe('pass');
   });
 
   test('a pod that does not reach itself through its Service is named', () => {
-    const trial = trialOf({ broken: ({ from, kind }) => (from === 'w-1' && kind === 'self' ? 'context deadline exceeded' : undefined) });
-    expect(ask('hairpin', { trial }).message).toBe('w-1: a pod here does not reach itself through its Service');
+    const smokeTest = trialOf({
+      broken: ({ from, kind }) => (from === 'w-1' && kind === 'self' ? 'context deadline exceeded' : undefined),
+    });
+    expect(ask('hairpin', { smokeTest }).message).toBe('w-1: a pod here does not reach itself through its Service');
   });
 });
 
 describe('what only --deep looks at', () => {
   test('a port of a node that does not lead to its pod is named, from whatever host it was tried', () => {
-    expect(ask('host-port', { trial: trialOf({}) })).toMatchObject({ ok: 'pass', message: 'on 3 nodes' });
-    const trial = trialOf({ broken: ({ to, kind }) => (to === 'w-2' && kind === 'host-port' ? 'Connection refused' : undefined) });
-    expect(ask('host-port', { trial })).toMatchObject({
+    expect(ask('host-port', { smokeTest: trialOf({}) })).toMatchObject({ ok: 'pass', message: 'on 3 nodes' });
+    const smokeTest = trialOf({ broken: ({ to, kind }) => (to === 'w-2' && kind === 'host-port' ? 'Connection refused' : undefined) });
+    expect(ask('host-port', { smokeTest })).toMatchObject({
       ok: 'fail',
       message: "w-2: a pod's hostPort is not reached from another host",
       evidence: 'w-1 to the port of echo-2: Connection refused',
@@ -448,9 +389,9 @@ describe('what only --deep looks at', () => {
   });
 
   test('a node whose pods have no way out is named', () => {
-    expect(ask('outside', { trial: trialOf({}) })).toMatchObject({ ok: 'pass', message: 'from 3 nodes to 192.0.2.53' });
-    const trial = trialOf({ broken: ({ from, kind }) => (from === 'w-1' && kind === 'outside' ? 'no answer within 3 s' : undefined) });
-    expect(ask('outside', { trial })).toMatchObject({
+    expect(ask('outside', { smokeTest: trialOf({}) })).toMatchObject({ ok: 'pass', message: 'from 3 nodes to 192.0.2.53' });
+    const smokeTest = trialOf({ broken: ({ from, kind }) => (from === 'w-1' && kind === 'outside' ? 'no answer within 3 s' : undefined) });
+    expect(ask('outside', { smokeTest })).toMatchObject({
       ok: 'fail',
       message: 'w-1: a pod here does not reach 192.0.2.53, the name server of its node',
       evidence: 'w-1 to 192.0.2.53, UDP port 53: no answer within 3 s',
@@ -473,7 +414,7 @@ describe('what only --deep looks at', () => {
 describe('certificates', () => {
   /** The state directory has issued one for a year; the host has one with so many days left. */
   async function holding(days: number): Promise<Situation> {
-    const { certificatePem } = await createAuthority('etcd', { cluster: 'c', now: NOW + (days - 3650) * DAY });
+    const { certificatePem } = await createCa('etcd', { cluster: 'c', now: NOW + (days - 3650) * DAY });
     const issued = { spec: '', generation: 1, certificateSha256: '', keySha256: '', notAfter: NOW + 365 * DAY };
     return {
       inventory: { authorities: {}, secrets: {}, certificates: { 'w-1/kube-proxy': issued } },
@@ -509,7 +450,7 @@ describe('certificates', () => {
     [5, 'warn'],
   ])('of 60 days that a kubelet renews automatically, with %i days left: %s', async (days, ok) => {
     const now = NOW + (days - 60) * DAY;
-    const ca = await signer(await createAuthority('kubernetes', { cluster: 'c', now }));
+    const ca = await signer(await createCa('kubernetes', { cluster: 'c', now }));
     const { certificatePem } = await issueCertificate(spec({ validDays: 60 }), ca, { now });
     expect(ask('certificates', { printed: { 'w-1': `@${KUBELET_IDENTITY}\n${certificatePem}` } }).ok).toBe(ok);
   });
@@ -648,113 +589,6 @@ test('etcd may have members on hosts that were left out', () => {
   expect(ask('etcd', { printed, leftOut: ['cp-2'] }).message).not.toContain('cp-2');
 });
 
-describe('Secrets in etcd', () => {
-  test.each([
-    ['k8s:enc:secretbox:v1:key-1:', 'pass', /secretbox/],
-    ['k8s:enc:kms:v2:vault:', 'pass', /kms/],
-    ['{"level":"warn","msg":"retrying of unary invoker failed"}\nk8s:enc:secretbox:v1:key-1:', 'pass', /secretbox/],
-    ['k8sv1Secretverify', 'fail', /unencrypted/],
-    ['', 'fail', /cannot be read/],
-  ])('beginning with "%s": %s', (begin, ok, message) => {
-    const result = ask('encryption', { trial: trialOf({ work: { encryption: begin } }) });
-    expect(result.ok).toBe(ok);
-    expect(result.message).toMatch(message);
-  });
-});
-
-describe('a Deployment', () => {
-  const asked = (text: string) => ask('scheduling', { trial: trialOf({ work: { scheduling: text } }) });
-  test.each([
-    ['available\npod w-1 Running', 'pass', /^on w-1$/],
-    ['', 'fail', /the pods of a Deployment are not created/],
-    ['denied "pods \\"scheduled-1\\" is forbidden: exceeded quota: small"', 'fail', /admits no pod/],
-    [
-      'denied "pods is forbidden: User replicaset-controller cannot create resource pods"',
-      'fail',
-      /the pods of a Deployment are not created/,
-    ],
-    ['pod - Pending', 'fail', /the pod of a Deployment is not scheduled/],
-    ['pod - Pending 0/3 nodes are available: 3 Insufficient memory', 'fail', /no node accepts a pod: 0\/3 nodes are available/],
-    ['pod w-1 Pending ErrImageNeverPull', 'fail', /^w-1: the pod of a Deployment does not start/],
-  ])('of which is seen "%s"', (text, ok, message) => {
-    const result = asked(text);
-    expect(result.ok).toBe(ok);
-    expect(result.message).toMatch(message);
-  });
-
-  test('whose image the kubelet withholds is told how to get it back', () => {
-    expect(asked('pod w-1 Pending ErrImageNeverPull').hint).toMatch(/image_manager.*image-pause:kept/);
-  });
-});
-
-describe('kubectl logs and exec', () => {
-  test('fail on the node they fail on', () => {
-    const work = {
-      'exec-logs':
-        'logs [pod/echo-0/echo] Started\nlogs [pod/echo-2/echo] Started\nlogs error: echo-10: refused\nlogs error: echo-1: dial tcp 10.0.0.21:10250: i/o timeout\nexec echo-2 CoreDNS-1.15.0',
-    };
-    expect(ask('exec-logs', { trial: trialOf({ work }) })).toMatchObject({
-      ok: 'fail',
-      message: 'w-1: kubectl logs does not work',
-      evidence: expect.stringMatching(/^.*echo-1:.*10250.*$/),
-    });
-  });
-});
-
-test.each([
-  [{ replicas: 2, updatedReplicas: 2, availableReplicas: 2 }, '', 'pass', '2 of 2 pods'],
-  [{ replicas: 2, updatedReplicas: 2, availableReplicas: 1 }, ' not ready CrashLoopBackOff', 'warn', '1 of 2 pods of'],
-  [{ replicas: 2, updatedReplicas: 2 }, ' not ready Error', 'fail', '0 of 2 pods of'],
-  [{ replicas: 3, updatedReplicas: 1, availableReplicas: 2 }, ' not ready ContainerCreating', 'warn', 'have not yet replaced'],
-  [{ replicas: 3, updatedReplicas: 2, availableReplicas: 1 }, ' not ready CrashLoopBackOff', 'fail', 'a Corefile error'],
-])('CoreDNS with %j and a pod "Running%s": %s', (status, state, ok, words) => {
-  const said = `${JSON.stringify({ spec: { replicas: 2 }, status })}\n@pods\ncoredns-1 on w-1: Running${state}`;
-  expect(ask('coredns', { printed: { 'cp-1': said } })).toMatchObject({ ok, message: expect.stringContaining(words) });
-});
-
-describe('CoreDNS', () => {
-  const terms = [{ matchFields: [{ key: 'metadata.name', operator: 'NotIn', values: ['w-2'] }] }];
-  const pod = {
-    affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: terms } } },
-    tolerations: [{ key: 'CriticalAddonsOnly', operator: 'Exists' }],
-  };
-  const placed = (on: readonly string[], others: string, statesAreCurrent = true) => {
-    const status = { replicas: on.length, updatedReplicas: on.length, availableReplicas: on.length };
-    const deployment = JSON.stringify({ spec: { replicas: on.length, template: { spec: pod } }, status });
-    return ask('coredns', {
-      statesAreCurrent,
-      printed: { 'cp-1': [deployment, '@pods', ...on.map((node, i) => `coredns-${i} on ${node}: Running`)].join('\n') },
-      states: { 'cp-1': { ...emptyState, probes: { nodes: `ready cp-1 True\n${others}` } } },
-    });
-  };
-
-  test.each(['ready w-1 True', 'ready w-1 True\ntaint w-1 CriticalAddonsOnly=:NoSchedule'])(
-    'on one node is warned of beside %j',
-    (other) => {
-      expect(placed(['cp-1', 'cp-1'], other)).toMatchObject({
-        ok: 'warn',
-        message: 'all pods of the Deployment coredns run on cp-1, though another node could have one',
-        hint: expect.stringContaining('rollout restart deployment coredns'),
-      });
-    },
-  );
-
-  test.each(['', 'ready w-1 False', 'ready w-1 True\ncordoned w-1 yes', 'ready w-1 True\ntaint w-1 gpu=:NoSchedule', 'ready w-2 True'])(
-    'on one node has nowhere else to go beside %j',
-    (other) => {
-      expect(placed(['cp-1', 'cp-1'], other).ok).toBe('pass');
-    },
-  );
-
-  test('is not sent to a node that the run may have removed', () => {
-    expect(placed(['cp-1', 'cp-1'], 'ready w-1 True', false).ok).toBe('pass');
-  });
-
-  test('passes on two nodes, and with a single pod', () => {
-    expect([placed(['cp-1', 'w-1'], 'ready w-1 True').ok, placed(['cp-1'], 'ready w-1 True').ok]).toEqual(['pass', 'pass']);
-  });
-});
-
 describe('the API', () => {
   test('names what is not ready in it', () => {
     const said =
@@ -813,12 +647,12 @@ describe('the quick look', () => {
       users: [],
       sysctls: {},
       commands: [],
-      artefacts: {},
+      artifacts: {},
       recorded: {},
       probes: {},
       units: Object.fromEntries(names.map((name) => [`${name}.service`, unit])),
     };
-    const nodes = ['cp-1', 'w-1', 'w-2'].map((name) => `ready ${name} True\nversion ${name} v1.37.4`).join('\n');
+    const nodes = nodesProbe(['cp-1', 'w-1', 'w-2'].map((name) => `ready ${name} True\nversion ${name} v1.37.4`).join('\n'));
     return { states: { 'cp-1': { ...state, probes: { nodes } }, 'w-1': state, 'w-2': state } };
   })();
 
@@ -853,7 +687,7 @@ describe('the quick look', () => {
     expect(quick({ states: { ...states, 'cp-1': { ...states['cp-1'], probes: {} } } })['api-server']).toBe(
       'fail cp-1: the API server does not answer',
     );
-    const notReady = { nodes: states['cp-1'].probes.nodes.replace('ready w-2 True', 'ready w-2 Unknown') };
+    const notReady = { nodes: nodesProbe(`${states['cp-1'].probes.nodes}\nready w-2 Unknown`) };
     expect(quick({ states: { ...states, 'cp-1': { ...states['cp-1'], probes: notReady } } })['nodes']).toMatch(
       /^fail w-2: the node is Unknown/,
     );
@@ -864,83 +698,6 @@ test('every probe is text that a POSIX shell can be given, for every host', () =
   // The scripts themselves are run by the lab tests; here: that they can be made at all, for roles alone and together.
   const situation = context({ cluster: clusterOf('  network: { flannel: { backend: host-gw } }\n') });
   expect(situation.cluster.hosts.map(({ name }) => name)).toEqual(['cp-1', 'w-1', 'w-2']);
-});
-
-describe('the metrics check', () => {
-  const cluster = clusterOf('  addons: { metricsServer: true }\n');
-  const metrics = (...nodes: string[]): string =>
-    `${JSON.stringify({ items: nodes.map((name) => ({ metadata: { name }, timestamp: 'now' })) })}\n@log\nscrape failed`;
-  const say = (printed: string) => ask('metrics', { cluster, printed: { 'cp-1': printed } });
-
-  test('passes when metrics-server knows every node, and names those that it does not', () => {
-    expect(say(metrics('cp-1', 'w-1', 'w-2'))).toMatchObject({ ok: 'pass', message: '3 of 3 nodes' });
-    expect(say(metrics('cp-1', 'w-2'))).toMatchObject({
-      ok: 'fail',
-      message: 'w-1: metrics-server has no metrics for the node',
-      evidence: 'scrape failed',
-    });
-  });
-
-  test('says why the API does not answer', () => {
-    expect(
-      say('Error from server (ServiceUnavailable): the server is currently unable to handle the request\n@log\nno pods'),
-    ).toMatchObject({
-      ok: 'fail',
-      message:
-        'the metrics API does not answer: Error from server (ServiceUnavailable): the server is currently unable to handle the request',
-      evidence: 'no pods',
-    });
-  });
-});
-
-describe('privileged pods', () => {
-  const elsewhere = `elsewhere 1 Error from server (Forbidden): error when creating "STDIN": pods "privileged" is forbidden: violates PodSecurity "baseline:latest": privileged (container "pause" must not set securityContext.privileged=true)`;
-  const ready = 'here 0 pod/privileged created\npod w-1 ready Running';
-  const say = (work: string, more: Partial<Situation> = {}) =>
-    ask('privileged', { trial: trialOf({ work: { privileged: work } }), ...more });
-  const withArgs = (args: string): Cluster => clusterOf(`  components: { kube-apiserver: { args: { ${args} } } }\n`);
-
-  test('start where they are allowed, and are refused elsewhere', () => {
-    expect(say(`${elsewhere}\n${ready}`)).toEqual({ ok: 'pass', message: 'started on w-1, refused by a namespace without labels' });
-  });
-
-  test('that no namespace may have are the API server’s fault alone', () => {
-    const never =
-      '1 The Pod "privileged" is invalid: spec.containers[0].securityContext.privileged: Forbidden: disallowed by cluster policy';
-    expect(say(`elsewhere ${never}\nhere ${never}`)).toMatchObject({
-      ok: 'fail',
-      message: 'the API server rejects privileged pods in all namespaces',
-      hint: expect.stringContaining('--allow-privileged=true'),
-    });
-  });
-
-  test.each([
-    ['elsewhere 0 pod/privileged created (server dry run)', ready, /^a namespace without labels accepts a privileged pod/],
-    [
-      'elsewhere 1 Error: admission webhook "x" denied the request',
-      ready,
-      /^a namespace without labels refuses .* for a reason other than/,
-    ],
-    [elsewhere, elsewhere.replace('elsewhere', 'here'), /^a privileged pod cannot be created in a namespace that allows it$/],
-    [
-      elsewhere,
-      'here 0 pod/privileged created\npod w-1 unready Pending CreateContainerError no',
-      /^w-1: a privileged pod does not start: Pending CreateContainerError no$/,
-    ],
-  ])('name the half that is wrong: %s, %s', (there, here, message) => {
-    const result = say(`${there}\n${here}`);
-    expect(result).toMatchObject({ ok: 'fail', message: expect.stringMatching(message), hint: expect.anything() });
-    expect(result.findings).toHaveLength(1);
-  });
-
-  test('are not judged without a pod, nor against what the cluster file wants', () => {
-    expect(say('')).toMatchObject({ message: 'not tried: no pod runs' });
-    const open = `elsewhere 0 pod/privileged created (server dry run)\n${ready}`;
-    expect(say(open, { cluster: withArgs('disable-admission-plugins: PodSecurity') })).toEqual({ ok: 'pass', message: 'started on w-1' });
-    const check = verifyChecks.find(({ id }) => id === 'privileged')!;
-    expect([check.applies!(context()), check.applies!(context({ cluster: withArgs('allow-privileged: false') }))]).toEqual([true, false]);
-    expect(['1', '0'].map((value) => check.applies!(context({ cluster: withArgs(`allow-privileged: ${value}`) })))).toEqual([true, false]);
-  });
 });
 
 test('a request that is not in the audit log is a fault, unless the policy is the cluster’s own', () => {
@@ -957,7 +714,7 @@ test('nothing is known of the audit log of an API server that does not answer', 
 test('the last backup is not judged without a member of etcd that may have made it', () => {
   const members = ['cp-1', 'cp-2'].map((name, i) => `member, ${i}a, started, ${name}, https://10.0.0.1${i}:2380, x, false`).join('\n');
   const situation = {
-    states: { 'cp-1': { ...emptyState, probes: { members } } },
+    states: { 'cp-1': { ...emptyState, probes: { members: membersProbe(members) } } },
     printed: { 'cp-1': 'schedule waiting\nfailure 1 long ago' },
   };
   expect(ask('backup', { ...situation, leftOut: ['cp-2'] })).toMatchObject({

@@ -5,7 +5,7 @@ import { afterAll, expect, test } from '@jest/globals';
 import { execa } from 'execa';
 import { scriptOf } from '../../../src/base/scripts.ts';
 import { execLogs } from '../../../src/checks/verify/exec-logs.ts';
-import { context } from './situation.ts';
+import { context, firstScriptOf } from './situation.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'slipway-exec-'));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -22,12 +22,13 @@ test.each([
   const script = scriptOf('checks/exec-logs', {
     KUBECTL: `sh ${root}/kubectl`,
     NAMESPACE: 'n',
+    PODS: 'echo-0',
     BURST: 10,
     AT_ONCE: 1,
     PATIENCE,
     COMMAND: 30,
   });
-  const { stdout } = await execa('sh', ['-c', `s_pods=echo-0\n${script}`]);
+  const { stdout } = await execa('sh', ['-c', script]);
   expect(stdout.split('\n')).toContain(said);
 });
 
@@ -36,7 +37,6 @@ test.each([
   [{ statesAreCurrent: true, patience: 300 }, '300'],
   [{ statesAreCurrent: false, patience: 90 }, '240'],
 ])('a slow node has all the time that there is for one command: %j', (situation, seconds) => {
-  const known = context(situation);
-  const script = execLogs.work!({ namespace: 'n', observer: known.cluster.hosts[0]!, pods: [] }, known);
+  const script = firstScriptOf(execLogs, context(situation));
   expect(/\bCOMMAND='?(\d+)/.exec(script)?.[1]).toBe(seconds);
 });

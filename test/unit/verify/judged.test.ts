@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals';
 import { emptyState } from '../../../src/engine/state.ts';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { judgedHosts } from '../../../src/verbs/verify.ts';
+import { hostsToVerify } from '../../../src/checks/verify/run.ts';
 import { contextOf } from '../phases/context.ts';
 import { installed } from '../phases/installed.ts';
 
-const judged = (context: Context): string[] => judgedHosts(context).map(({ name }) => name);
+const judged = (context: Context): string[] => hostsToVerify(context).map(({ name }) => name);
 
 test('hosts that a limit leaves for later are not judged', () => {
   expect(judged({ ...contextOf(), limit: ['cp-1', 'w-1'] })).toEqual(['cp-1', 'w-1']);

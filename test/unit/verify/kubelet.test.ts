@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { kubelet } from '../../../src/checks/verify/kubelet.ts';
 import type { CheckResult } from '../../../src/checks/verify/verify.ts';
-import { ALL_TASKS } from '../../../src/components/containerd.ts';
+import { ALL_TASKS } from '../../../src/providers/runtime/containerd/containerd.ts';
 import { LOG_LINKS } from '../../../src/components/kubelet.ts';
 import { ask, context } from './situation.ts';
 

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { flannel } from '../../../src/checks/verify/flannel.ts';
+import { flannel } from '../../../src/providers/network/flannel/verify-routes.ts';
 import { clusterOf } from '../preflight/hosts.ts';
 import { context, type Situation } from './situation.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals';
 import type { Context } from '../../../src/phases/context/context.ts';
-import { patienceOf, patienceWith } from '../../../src/verbs/verify.ts';
+import { patienceOf, patienceWith } from '../../../src/checks/verify/run.ts';
 import { contextOf } from '../phases/context.ts';
 import { installed } from '../phases/installed.ts';
 

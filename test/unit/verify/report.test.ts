@@ -1,7 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { componentVersions } from '../../../src/artifacts/catalogue.ts';
+import { componentVersions } from '../../../src/artifacts/catalog.ts';
 import type { Answer } from '../../../src/checks/verify/index.ts';
-import { reportOf, verifyError } from '../../../src/verbs/verify.ts';
+import { verifyError } from '../../../src/checks/verify/run.ts';
+import { reportOf } from '../../../src/verbs/verify.ts';
 import { junit, reportText } from '../../../src/cli/result/verify-report.ts';
 import { verifyPage } from '../../../src/cli/result/verify-html.ts';
 import { painter } from '../../../src/cli/style.ts';

@@ -1,9 +1,11 @@
-import { componentVersions } from '../../../src/artifacts/catalogue.ts';
-import { quickVerify, verifyChecks } from '../../../src/checks/verify/index.ts';
-import type { Call, CheckContext, CheckResult, Trial, VerifyContext } from '../../../src/checks/verify/verify.ts';
+import { componentVersions } from '../../../src/artifacts/catalog.ts';
+import { quickVerify } from '../../../src/checks/verify/index.ts';
+import type { Call, CheckContext, CheckResult, SmokeTestResult, VerifyContext, WorkloadCheck } from '../../../src/checks/verify/verify.ts';
 import type { Cluster } from '../../../src/config/cluster.ts';
 import type { EngineEvent } from '../../../src/engine/events.ts';
-import { normalise } from '../../../src/phases/context/normalise.ts';
+import { normalize } from '../../../src/phases/context/normalize.ts';
+import { providers, verifyChecks } from '../../../src/providers/index.ts';
+import { scriptedApi } from '../../helpers/scripted-api.ts';
 import { clusterOf, healthy, hosts } from '../preflight/hosts.ts';
 
 export const NOW = Date.parse('2026-11-21T12:00:00Z');
@@ -18,9 +20,10 @@ export interface Situation extends Partial<Omit<CheckContext, 'seen' | 'cluster'
 /** cp-1, w-1 and w-2, where nothing was looked at yet but what the situation says. */
 export function context({ cluster = clusterOf(), printed = {}, events = [], ...rest }: Situation = {}): CheckContext {
   const facts = Object.fromEntries(Object.entries(hosts).map(([name, address]) => [name, healthy(name, address)]));
-  const settled = normalise(cluster, facts);
+  const settled = normalize(cluster, facts);
   return {
     cluster: settled.cluster,
+    providers,
     leftOut: [],
     unread: [],
     facts: settled.facts,
@@ -35,7 +38,7 @@ export function context({ cluster = clusterOf(), printed = {}, events = [], ...r
     stop: new AbortController().signal,
     patience: 1,
     unreachable: {},
-    trial: trialOf({}),
+    smokeTest: trialOf({}),
     seen: (host) => printed[host.name],
     ...rest,
   };
@@ -43,8 +46,16 @@ export function context({ cluster = clusterOf(), printed = {}, events = [], ...r
 
 export function ask(id: string, situation: Situation): CheckResult {
   const check = verifyChecks.find((candidate) => candidate.id === id);
-  if (!check) throw new Error(`there is no check ${id}`);
+  if (!check || !('run' in check)) throw new Error(`no check ${id} answers from probes or calls`);
   return check.run(context(situation));
+}
+
+/** The script that a workload check starts with, where the namespace, the pod and its node have this name. */
+export function firstScriptOf(check: WorkloadCheck, known: VerifyContext, name = 'n'): string {
+  let first = '';
+  const shell = (script: string): Promise<string> => new Promise(() => (first = script));
+  void check.work({ namespace: name, kube: scriptedApi({}), shell, pods: [{ name, node: name }] }, known);
+  return first;
 }
 
 /** What the last gathering alone tells, by check. */
@@ -59,13 +70,11 @@ const podOf = (node: string): string => `echo-${nodes.indexOf(node)}`;
 export function trialOf({
   broken = () => undefined,
   without = {},
-  work = {},
 }: {
   broken?: (call: { from: string; to: string; kind: Call['kind'] }) => string | undefined;
   /** Nodes whose pod does not run, and why. */
   without?: Readonly<Record<string, string>>;
-  work?: Readonly<Record<string, string>>;
-}): Trial {
+}): SmokeTestResult {
   const running = nodes.filter((node) => without[node] === undefined);
   const call = (from: string, kind: Call['kind'], to = '-'): Call => {
     const problem = broken({ from, to, kind });
@@ -101,6 +110,6 @@ export function trialOf({
             ],
       ]),
     ),
-    work,
+    work: {},
   };
 }

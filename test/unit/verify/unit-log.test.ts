@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals';
 import { packageText } from '../../../src/base/package-root.ts';
-import { explainUnits, hintFor, lastWords, relevantLines } from '../../../src/checks/verify/unit-log.ts';
+import { explainUnits, hintFor, lastLogLines, relevantLines } from '../../../src/checks/verify/unit-log.ts';
 
 const at = (seconds: number, text: string): string => `2026-11-21T08:35:${String(seconds).padStart(2, '0')}+0000 w-1 kubelet[123]: ${text}`;
 
@@ -53,7 +53,7 @@ describe('the lines of a unit that explain', () => {
 
 test('of a unit that somebody stopped, systemd’s last words count, with their time', () => {
   const log = `${at(1, 'E1121 trouble')}\n2026-11-21T08:35:03+0000 w-1 systemd[1]: Stopped kubelet.service - Kubernetes kubelet.`;
-  expect(lastWords(log)).toEqual(['2026-11-21T08:35:03+0000 Stopped kubelet.service - Kubernetes kubelet.']);
+  expect(lastLogLines(log)).toEqual(['2026-11-21T08:35:03+0000 Stopped kubelet.service - Kubernetes kubelet.']);
 });
 
 test.each([

@@ -1,6 +1,8 @@
 import { describe, expect, test } from '@jest/globals';
-import { glance, verify, verifyChecks, type Answer } from '../../../src/checks/verify/index.ts';
+import { glance, verify, type Answer } from '../../../src/checks/verify/index.ts';
 import type { EngineEvent } from '../../../src/engine/events.ts';
+import { verifyChecks } from '../../../src/providers/index.ts';
+import { API_DOWN } from '../../helpers/scripted-api.ts';
 import { scriptedHost } from '../../helpers/scripted-host.ts';
 import { clusterOf } from '../preflight/hosts.ts';
 import { context } from './situation.ts';
@@ -14,7 +16,9 @@ describe('a verification of hosts that nobody reaches', () => {
       deep: true,
       suffix: 'abc',
     });
-    expect(answers.map(({ id }) => id)).toEqual(verifyChecks.map(({ id }) => id).filter((id) => id !== 'unenforced-policies'));
+    expect(answers.map(({ id }) => id)).toEqual(
+      verifyChecks.map(({ id }) => id).filter((id) => id !== 'unenforced-policies' && id !== 'cni'),
+    );
     expect(answers.filter(({ ok }) => ok === 'fail').map(({ id }) => id)).toEqual(['hosts', 'pods']);
     expect(answers.find(({ id }) => id === 'hosts')).toMatchObject({ message: 'cp-1, w-1 and w-2: nobody is there' });
     // Whose hosts they are was gathered before.
@@ -40,6 +44,7 @@ describe('a verification with hosts that could not be read', () => {
         runner: async (host) =>
           scriptedHost(host)
             .on('@problem', { code: 1 })
+            .on(/\/nodes\?|\/deployments\//, API_DOWN)
             .on(
               '@probe',
               (script) =>
@@ -88,18 +93,21 @@ test('a single look asks each host once, waits for nothing, and finds that nobod
   const asked = Object.fromEntries(['cp-1', 'w-1', 'w-2'].map((name) => [name, scriptedHost(name)]));
   const stale = 'HTTP 200\n@lease 40 {"spec":{"holderIdentity":"cp-1_00000000-0000-0000-0000-000000000000"}}';
   for (const host of Object.values(asked))
-    host.on(
-      '@probe',
-      (script) => [...script.matchAll(/@probe %s\\n' ([\w-]+)/g)].map(([, id]) => `@probe ${id}\n${stale}\n`).join('') + '\n@probe end\n',
-    );
+    host
+      .on('/deployments/', API_DOWN)
+      .on(
+        '@probe',
+        (script) => [...script.matchAll(/@probe %s\\n' ([\w-]+)/g)].map(([, id]) => `@probe ${id}\n${stale}\n`).join('') + '\n@probe end\n',
+      );
   const events: EngineEvent[] = [];
   const answers = await glance(context({ events, patience: 90, runner: async (host) => asked[host]! }));
   expect(answers.find(({ id }) => id === 'scheduler')).toMatchObject({
     ok: 'fail',
     message: expect.stringMatching(/^kube-scheduler has no leader/),
   });
-  expect(Object.values(asked).map(({ calls }) => calls.length)).toEqual([1, 1, 1]);
-  const { script } = asked['cp-1']!.calls[0]!;
+  const probes = Object.values(asked).map(({ calls }) => calls.filter(({ script }) => script.includes('@probe')));
+  expect([probes.map(({ length }) => length), asked['cp-1']!.calls.length]).toEqual([[1, 1, 1], 2]);
+  const { script } = probes[0]![0]!;
   expect([...script.matchAll(/\btimeout -k 2 (\d+) /g)].every(([, seconds]) => Number(seconds) <= 10)).toBe(true);
   expect(new Set([...script.matchAll(/\bTAKEOVER='?(\d+)/g)].map(([, seconds]) => seconds))).toEqual(new Set(['0']));
   expect(events).toEqual([]);
@@ -108,7 +116,10 @@ test('a single look asks each host once, waits for nothing, and finds that nobod
 test('a longer lease is waited for to its end', async () => {
   const args = 'leader-elect-lease-duration: 137s, leader-elect-retry-period: 26s';
   const cluster = clusterOf(`  components: { kube-controller-manager: { args: { ${args} } } }`);
-  const host = scriptedHost('cp-1').on('@problem', { code: 1 }).on('@probe', '@probe end\n');
+  const host = scriptedHost('cp-1')
+    .on('@problem', { code: 1 })
+    .on(/\/nodes\?|\/deployments\//, API_DOWN)
+    .on('@probe', '@probe end\n');
   await verify(context({ cluster, patience: 10, runner: async () => host }), { deep: false, suffix: 'abc' });
   const { script } = host.calls.find((call) => call.script.includes('FRESH='))!;
   for (const limit of [/\bFRESH=\D*137\b/, /\bTAKEOVER=\D*267\b/, /\btimeout -k 2 277 /]) expect(script).toMatch(limit);
@@ -130,7 +141,7 @@ test('no pod is tried where each would have to pull its image, and one warning s
   const cluster = clusterOf(
     '  components: { kube-apiserver: { args: { enable-admission-plugins: "NodeRestriction, AlwaysPullImages" } } }',
   );
-  const tried = verifyChecks.filter(({ trial }) => trial);
+  const tried = verifyChecks.filter(({ smokeTest }) => smokeTest);
   expect(await verify(context({ cluster }), { deep: true, suffix: 'abc' }, tried)).toMatchObject([
     { id: 'pods', ok: 'warn', message: expect.stringContaining('AlwaysPullImages') },
   ]);

@@ -109,7 +109,7 @@ export function roleNamed(word: string): Role | undefined {
   return ROLE_WORDS.find(([, pattern]) => pattern.test(plain))?.[0];
 }
 
-/** Whether the word names a machine that serves the cluster without being part of it. */
+/** Whether the word names a jump host or load balancer, which is not a cluster node. */
 export const isInfrastructure = (word: string): boolean =>
   /^(?:bastion|jump(?:host|box|server)?|(?:ex)?lb|loadbalancer|haproxy)s?$/.test(word.toLowerCase().replaceAll(/[-_ ]/g, ''));
 

@@ -6,7 +6,9 @@ import { type Collector, HostListError, isInfrastructure } from './host-list.ts'
 /** The lines of /etc/hosts that are about the machine itself. */
 const LOCAL_ENTRY = /^(?:127\.0\.1\.1\s|\S+\s+(?:localhost|ip6-|broadcasthost))/;
 
-/** Reads a list without a header: hosts as they are typed, or one host on each line with its name and roles in any order, as in /etc/hosts. */
+/**
+ * Reads a list without a header: hosts as they are typed, or one host on each line with its name and roles in any order, as in /etc/hosts.
+ */
 export function readPlainText(lines: readonly string[], into: Collector): void {
   const rows = lines
     .map((text, i) => ({
@@ -25,7 +27,7 @@ export function readPlainText(lines: readonly string[], into: Collector): void {
   }
 }
 
-/** A host may well be called "server" or "node". */
+/** A host may be named "server" or "node", so those words are not headings. */
 const isHeading = (text: string): boolean =>
   !/^(?:server|node)$/.test(text) && !/\d{2}|[\d.]$/.test(text.replace(/v4/i, '')) && columnsOf([text]).size > 0;
 

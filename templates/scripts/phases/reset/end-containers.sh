@@ -1,16 +1,13 @@
-# Ends what is left of pods: containers outlive their runtime, with their processes, mounts, network namespaces and cgroups. `s_is_mount` tells whether a path is
-# where one of ours may be mounted, and is defined ahead of it, as are remove.sh and pod-cgroups.sh. OPT is where our programs are, SOCKET that of our containerd.
+# Removes what is left of pods: their processes, mounts, network namespaces and cgroups outlive the runtime. Requires remove.sh,
+# pod-cgroups.sh, `s_is_mount`, which succeeds for a path that may be one of the cluster's mounts, and `s_shims`, which prints the runtime's
+# own processes for pods. OPT is Slipway's installation directory.
 
 s_left() {
   find /proc -maxdepth 2 -name exe -lname "$OPT/*" -printf '%h\n' 2>/dev/null | sed 's|^/proc/||'
-  # Shims of other runtimes (gVisor, Kata). Docker's are for another namespace of containerd, and those of a cluster in a container see other processes.
-  find /proc -maxdepth 2 -name exe -lname '*/containerd-shim-*' -printf '%h\n' 2>/dev/null | while read -r s_p; do
-    [ "$s_p/ns/pid" -ef /proc/self/ns/pid ] || continue
-    if grep -qszxF "$SOCKET" "$s_p/cmdline" && grep -qszxF k8s.io "$s_p/cmdline"; then echo "${s_p#/proc/}"; fi
-  done
+  s_shims
   s_in_pods
 }
-# A pod in the host's own network may have given it an address that another host gets next (kube-vip, keepalived). It has three seconds to take that away.
+# A hostNetwork pod (kube-vip, keepalived) may have added an address that moves to another host next. Give it three seconds to remove it.
 s_net=$(readlink /proc/self/ns/net)
 s_pids=$(for s_p in $(s_in_pods | sort -u); do [ "$(readlink "/proc/$s_p/ns/net")" != "$s_net" ] || echo "$s_p"; done)
 kill $s_pids 2>/dev/null || :
@@ -29,9 +26,9 @@ while s_pids=$(s_left | sort -u) && [ -n "$s_pids" ]; do
   kill -9 $s_pids 2>/dev/null || :
   sleep 0.1
 done
-# The server of a volume may be gone, or have been one of these pods. So nothing is asked of a volume (-c, -i), it is detached even so (-l), and what it still has to
-# write is waited for only so long: such an umount may never end, and must not hold the run's lock (8). Mounts go along with their parents and peers, or lie
-# over each other: the table tells what is left, not exit codes.
+# A volume's server may be gone, or may have been one of these pods. So umount does not access the volume (-c, -i) and detaches it lazily
+# (-l), and pending writes get a time limit. Such an umount may hang forever, so it must not inherit the run's lock (descriptor 8). Mounts
+# may disappear with their parents and peers, or be stacked, so progress is judged by the mount table instead of exit codes.
 s_volumes() { s_mounts | while IFS= read -r s_m; do ! s_is_mount "$s_m" || printf '%s\n' "$s_m"; done; }
 s_last=
 while s_now=$(s_volumes) && [ -n "$s_now" ]; do
@@ -39,10 +36,6 @@ while s_now=$(s_volumes) && [ -n "$s_now" ]; do
   s_last=$s_now
   printf '%s\n' "$s_now" | timeout 30 xargs -d '\n' -n 1 -P 0 umount -cil >/dev/null 2>&1 8>&- || :
 done
-rm -f /run/netns/cni-*
-# Shims have their sockets here whatever containerd they are of; nobody listens any more on those of ours.
-for s_s in /run/containerd/s/*; do grep -qsF "$s_s" /proc/net/unix || rm -f "$s_s"; done
-rmdir /run/netns 2>/dev/null || :
-# Where systemd makes the groups of pods, it keeps its slices without them.
+# With the systemd cgroup driver, the slices would outlive their cgroups.
 systemctl stop kubepods.slice 2>/dev/null || :
 s_pod_cgroups -depth -type d -exec rmdir {} +

@@ -1,6 +1,7 @@
-# `s_remove PATH` deletes a path, and `s_clear PATH` what is in a directory, but for the paths that are lines of the file `s_spared`. Neither goes into what is mounted
-# below: a bind mount may be of the same file system, where rm would see no border. A directory that is a mount point itself is cleared.
-# `s_mounts` prints the mount points, and asks none of them anything; proc(5) has the escapes. Where a directory above ours is a link, it prints them by our name too.
+# `s_remove PATH` deletes a path. `s_clear PATH` deletes a directory's contents, except the paths listed in the file `s_spared`. Neither
+# descends into mounts, including bind mounts of the same file system, which rm cannot detect. A directory that is itself a mount point is
+# emptied. `s_mounts` prints the mount points without accessing them; see proc(5) for the escapes. If a parent of Slipway's directories is a
+# symlink, mount points are also printed under the link's path.
 
 s_points() { cut -d ' ' -f 2 /proc/self/mounts | sed 's/\\040/ /g; s/\\011/\t/g; s/\\134/\\/g'; }
 s_mounts() {

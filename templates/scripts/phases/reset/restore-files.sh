@@ -1,8 +1,8 @@
-# Makes every path that we wrote as it was: contents, mode and owner, or gone. What others have mounted below is left alone. VAR has the record: `owned` are
-# all of them, and `before` has what was there. OPT is where our programs are.
+# Restores the contents, mode and owner of every path that Slipway wrote, or deletes the path if it is new. Other mounts below it are left
+# alone. VAR holds the record: `owned` lists the paths, and `before` has the originals. OPT is Slipway's installation directory.
 #
-# Stands behind remove.sh. `s_is_open` tells whether files of others stay in a directory, `s_is_data` whether all that is new in it is of our daemons, and
-# `s_is_delivered` whether a name in OPT is ours; all are defined ahead of it.
+# Follows remove.sh, and requires three predicates: `s_is_open` (unmanaged files in the directory are kept), `s_is_data` (everything new in
+# the directory belongs to the cluster's daemons) and `s_is_delivered` (the name in OPT is Slipway's).
 
 s_before=$VAR/before
 s_spared=$s_before/entries
@@ -11,14 +11,14 @@ s_was() { while read -r s_mode s_owner s_path; do [ "$s_path" = "$1" ] && return
 s_as_it_was() { [ ! -d "$1" ] || { chown "$s_owner" "$1"; chmod "$s_mode" "$1"; }; }
 s_listed() { grep -qsxF -e "$2" "$s_before/$1"; }
 
-# Whole lines only: where the power went, the last may have /usr/local of /usr/local/bin/kubectl.
+# Complete lines only: after a power loss, the last line may read /usr/local instead of /usr/local/bin/kubectl.
 s_owned_paths() { head -n "$(wc -l <"$VAR/owned")" "$VAR/owned"; }
 
 s_owned_paths 2>/dev/null | sort -ru | while read -r s_p; do
   case $s_p in "$OPT"/bin/*) ;; "$VAR" | "$VAR"/* | "$OPT" | "$OPT"/*) continue ;; /*/*) ;; *) continue ;; esac
   # Other programs have data there: see spare-runtime.sh.
   ! s_listed kept "$s_p" || continue
-  # Half a file, where the power went while it was written.
+  # A partial file left by a power loss during a write.
   rm -f "${s_p%/*}/.${s_p##*/}.slipway-new"
   if [ -e "$s_before/files$s_p" ] || [ -L "$s_before/files$s_p" ]; then
     s_remove "$s_p"
@@ -33,9 +33,9 @@ s_owned_paths 2>/dev/null | sort -ru | while read -r s_p; do
     s_remove "$s_p"
   fi
 done
-# Directories of others that we were the first to need: others may have come since.
+# Shared directories that Slipway created are removed only if empty, because other software may use them by now.
 for s_p in $(cat "$s_before/made" 2>/dev/null); do rmdir "$s_p" 2>/dev/null || :; done
-# Somebody may keep a checkout there, or the cluster file with its state directory.
+# Remove only Slipway's entries: a user may keep a checkout there, or the cluster file and its state directory.
 for s_p in "$OPT"/* "$OPT"/.[!.]*; do ! s_is_delivered "${s_p##*/}" || s_remove "$s_p"; done
 find "$OPT/bin" -maxdepth 1 \( -lname '../*' -o -name '.*.slipway-new' \) -delete 2>/dev/null || :
 rmdir "$OPT/bin" "$OPT" 2>/dev/null || :

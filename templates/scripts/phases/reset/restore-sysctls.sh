@@ -1,6 +1,6 @@
-# Gives kernel parameters the values from before, in the order in which they were noted. VAR has the record.
+# Restores sysctls to their original values, in the order in which they were recorded. VAR holds the record.
 
-# By its own files the host may have become a router since, as for a VPN. The last of them counts: sysctl.d(5).
+# The host's own sysctl files may have enabled forwarding since, for a VPN for example. The last setting wins: sysctl.d(5).
 s_routes=$(PATH=/usr/lib/systemd:/lib/systemd systemd-sysctl --cat-config 2>/dev/null | awk -F '[ \t]*=[ \t]*' '
   /^# \/.*[.]conf$/ { theirs = $0 !~ /-slipway[.]conf$/ }
   theirs && $1 ~ /^[ \t]*-?net.ipv4.(ip_forward|conf.all.forwarding)$/ { last = $2 + 0 }

@@ -1,0 +1,198 @@
+import * as z from 'zod';
+import { isSlipwayError, SlipwayError } from '../../base/errors.ts';
+import { parseJson } from '../../base/json.ts';
+import type { LoadedChart, ReleaseId } from './chart.ts';
+import { upgradeCrds } from './crds.ts';
+import { descriptionOf, MANAGED_LABEL, readHistory, rewrite, type StoredRelease } from './history.ts';
+import { CHART_ARGUMENTS, runHelm, type HelmCall, type ReleaseTools } from './host-helm.ts';
+import { existing, locate, protect } from './keep.ts';
+import { objectsIn, without, type RenderedObject } from './objects.ts';
+import { evidenceOf } from './values.ts';
+
+export type { ReleaseTools };
+
+export interface KeepOptions {
+  /**
+   * Whether an object holds user data. Helm never deletes such an object, whether in an upgrade, a rollback or an uninstall: it stays in the cluster, and a
+   * later revision that renders it again adopts it.
+   */
+  keep(object: RenderedObject): boolean;
+}
+
+export interface ReleaseChange {
+  /** Objects that left the release and were kept because of `keep`. With --delete-data, the caller deletes them. */
+  kept: RenderedObject[];
+}
+
+type Target = HelmCall['release'];
+
+const DEFAULT_TIMEOUT_SECONDS = 300;
+
+/**
+ * Installs or upgrades a release, runs its hooks and waits until its objects are ready. It makes a new revision even if the digest is unchanged, which
+ * repairs drift. A failed upgrade is rolled back and a failed installation is uninstalled. It is safe to run again after an interruption.
+ *
+ * Throws RELEASE_NOT_MANAGED (refused), RELEASE_FAILED (failed), and as `runHelm` and `Kube` do.
+ */
+export async function applyRelease(tools: ReleaseTools, chart: LoadedChart, options: KeepOptions): Promise<ReleaseChange> {
+  const history = await settledHistory(tools, chart);
+  if (history.at(-1)?.status === 'uninstalling') {
+    await uninstallRelease(tools, chart, options);
+    return install(tools, chart, options);
+  }
+  // An interruption can fall between marking one revision superseded and the next one deployed.
+  const working = history.findLast(({ status }) => status === 'deployed') ?? history.findLast(({ status }) => status === 'superseded');
+  return working ? upgrade(tools, chart, { ...options, working, last: history.at(-1)! }) : install(tools, chart, options);
+}
+
+/**
+ * Runs the delete hooks and deletes the release with its objects, except those to keep. The namespace that was created for it and the contents of crds/
+ * stay. A release that does not exist counts as uninstalled. Throws as `applyRelease`.
+ */
+export async function uninstallRelease(
+  tools: ReleaseTools,
+  { name, namespace, timeoutSeconds = DEFAULT_TIMEOUT_SECONDS }: ReleaseId & { timeoutSeconds?: number },
+  { keep, hooks = true }: KeepOptions & { hooks?: boolean },
+): Promise<ReleaseChange> {
+  const release = { name, namespace, timeoutSeconds };
+  const last = (await settledHistory(tools, release)).at(-1);
+  if (!last) return { kept: [] };
+  // An uninstall ignores annotations of live objects, and fails on a kind that the API no longer serves. It deletes only what the stored manifest lists.
+  const served = [...(await locate(tools.kube, last.objects(), namespace)).keys()];
+  const deleted = served.filter((object) => !keep(object));
+  const manifest = deleted.map((object) => `---\n${JSON.stringify(object)}\n`).join('');
+  // Without its digest the release counts as outdated, should the uninstall fail and the chart return to the cluster file.
+  await rewrite(tools.kube, last, { manifest, description: descriptionOf('Prepared for uninstalling', undefined) });
+  tools.progress?.(`uninstalling the release ${name}`);
+  const args = ['uninstall', name, '--wait', `--timeout=${timeoutSeconds}s`, ...(hooks ? [] : ['--no-hooks'])];
+  const { code, stderr } = await runHelm(tools.runner, { release, args, signal: tools.signal });
+  if (code !== 0) throw failure(tools, release, { outcome: 'could not be uninstalled', evidence: evidenceOf(stderr) });
+  return { kept: served.filter(keep) };
+}
+
+/** For a plan, so that the refusal comes before any change. */
+export const notManaged = ({ name, namespace }: ReleaseId): SlipwayError =>
+  new SlipwayError(`the Helm release ${namespace}/${name} exists, and Slipway did not install it`, {
+    code: 'RELEASE_NOT_MANAGED',
+    category: 'refused',
+    hint: `Choose another name, or hand the release over, which replaces its values with those of the cluster file: kubectl label secrets -n ${namespace} -l owner=helm,name=${name} ${MANAGED_LABEL}=true`,
+  });
+
+const isPending = (release: StoredRelease | undefined): release is StoredRelease => release?.status.startsWith('pending-') === true;
+
+/** The history once no helm is at work. Helm refuses to touch a release whose last revision is pending, so an interrupted one is marked as failed. */
+async function settledHistory(tools: ReleaseTools, release: Target): Promise<StoredRelease[]> {
+  const { kube, runner, signal } = tools;
+  await runHelm(runner, { release, args: ['version'], signal });
+  const history = await readHistory(kube, release);
+  const last = history.at(-1);
+  if (last && !last.managed) throw notManaged(release);
+  if (!isPending(last)) return history;
+  tools.progress?.(`recovering the release ${release.name} from an interrupted change`);
+  await rewrite(kube, last, { status: 'failed' });
+  return readHistory(kube, release);
+}
+
+/** The cluster file wins over fields that were edited with kubectl. That needs server-side apply, which a release from Helm 3 lacks. */
+const waitFlags = ({ timeoutSeconds }: Target): string[] => [
+  '--wait',
+  '--wait-for-jobs',
+  `--timeout=${timeoutSeconds}s`,
+  '--server-side=true',
+  '--force-conflicts',
+];
+
+function change({ runner, signal }: ReleaseTools, chart: LoadedChart, [command, ...flags]: readonly string[]): ReturnType<typeof runHelm> {
+  const marks = [`--labels=${MANAGED_LABEL}=true`, `--description=${descriptionOf('Applied', chart.digest)}`];
+  const args = [command!, chart.name, ...CHART_ARGUMENTS, ...waitFlags(chart), ...marks, '--hide-notes', ...flags];
+  return runHelm(runner, { release: chart, args, input: chart, signal });
+}
+
+async function install(tools: ReleaseTools, chart: LoadedChart, options: KeepOptions): Promise<ReleaseChange> {
+  tools.progress?.(`installing the release ${chart.name}`);
+  const adopted = await existing(tools.kube, chart.objects, chart.namespace);
+  // After an interrupted installation, --replace adopts its objects and runs the install hooks, where an upgrade would run the upgrade hooks.
+  const { code, stderr } = await change(tools, chart, ['install', '--create-namespace', '--replace']);
+  if (code === 0) return { kept: [] };
+  const evidence = evidenceOf(stderr, chart.values);
+  // What existed before the installation survives its failure, and no delete hook may act on it.
+  const keep = (object: RenderedObject): boolean => options.keep(object) || without([object], adopted, chart.namespace).length === 0;
+  const undo = (): Promise<unknown> => uninstallRelease(tools, chart, { keep, hooks: adopted.length === 0 });
+  throw await undone(tools, chart, { failed: 'could not be installed', evidence, undo });
+}
+
+interface Upgrade extends KeepOptions {
+  /** The revision to roll back to. */
+  working: StoredRelease;
+  last: StoredRelease;
+}
+
+const dryRunSchema = z.object({ manifest: z.string().default('') });
+
+async function upgrade(tools: ReleaseTools, chart: LoadedChart, options: Upgrade): Promise<ReleaseChange> {
+  const { keep, working, last } = options;
+  const { name, namespace } = chart;
+  tools.progress?.(`upgrading the release ${name}`);
+  await upgradeCrds(tools, chart.crds);
+
+  // Only a rendering against the cluster shows which objects the upgrade drops.
+  const command = ['upgrade', '--reset-values'];
+  const dryRun = await change(tools, chart, [...command, '--dry-run=server', '--output=json']);
+  const rendered = dryRun.code === 0 ? parseJson(dryRun.stdout, dryRunSchema) : undefined;
+  if (!rendered) throw failure(tools, chart, { outcome: 'could not be upgraded', evidence: evidenceOf(dryRun.stderr, chart.values) });
+  const wanted = objectsIn(rendered.manifest, `the chart of ${name}`);
+  const [current, unfinished] = [working.objects(), last === working ? [] : last.objects()];
+  // Helm compares with the working revision, and would lose track of what only an interrupted one created.
+  const abandoned = without(unfinished, [...current, ...wanted], namespace);
+  if (abandoned.length > 0) await rollBack(tools, chart, options);
+  const kept = [...without(current, wanted, namespace), ...abandoned].filter(keep);
+  await protect(tools.kube, kept, namespace);
+
+  const { code, stderr } = await change(tools, chart, command);
+  if (code === 0) return { kept };
+  const evidence = evidenceOf(stderr, chart.values);
+  const failed = 'could not be upgraded';
+  throw await undone(tools, chart, { failed, evidence, undo: () => rollBack(tools, chart, options) });
+}
+
+/** Not Helm's --rollback-on-failure, which would delete claims that the failed revision added or adopted. */
+async function rollBack(tools: ReleaseTools, chart: LoadedChart, { keep, working }: Upgrade): Promise<void> {
+  const last = (await settledHistory(tools, chart)).at(-1);
+  if (!last || last.status === 'deployed') return;
+  tools.progress?.(`rolling the release ${chart.name} back to revision ${working.revision}`);
+  await protect(tools.kube, without(last.objects(), working.objects(), chart.namespace).filter(keep), chart.namespace);
+  const description = `--description=${descriptionOf(`Rolled back to ${working.revision}`, working.digest)}`;
+  const args = ['rollback', chart.name, String(working.revision), ...waitFlags(chart), description];
+  const { code, stderr } = await runHelm(tools.runner, { release: chart, args, signal: tools.signal });
+  if (code !== 0) throw failure(tools, chart, { outcome: 'could not be rolled back', evidence: evidenceOf(stderr, chart.values) });
+}
+
+/** Undoes a failed change, and returns the error that reports both. */
+async function undone(
+  tools: ReleaseTools,
+  release: ReleaseId,
+  { failed, evidence, undo }: { failed: string; evidence: string; undo(): Promise<unknown> },
+): Promise<SlipwayError> {
+  try {
+    await undo();
+    return failure(tools, release, { outcome: `${failed}, and was rolled back`, evidence });
+  } catch (error) {
+    if (!isSlipwayError(error) || error.category !== 'failed') throw error;
+    const both = [evidence, `${error.message}:`, error.evidence ?? ''].join('\n');
+    return failure(tools, release, { outcome: `${failed}, and the rollback failed too`, evidence: both });
+  }
+}
+
+function failure(
+  { runner }: ReleaseTools,
+  { name, namespace }: ReleaseId,
+  { outcome, evidence }: Record<'outcome' | 'evidence', string>,
+): SlipwayError {
+  return new SlipwayError(`the Helm release ${namespace}/${name} ${outcome}`, {
+    code: 'RELEASE_FAILED',
+    category: 'failed',
+    where: { host: runner.host },
+    evidence,
+    hint: `Check the chart and its values, then run the command again. On a control plane, kubectl events -n ${namespace} shows what happened to its pods.`,
+  });
+}
