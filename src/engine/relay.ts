@@ -49,7 +49,7 @@ const measured = { bytes: 16 << 20, ms: 500 };
 export const obtaining = (caPem: string | undefined): Shell =>
   caPem === undefined
     ? 's_obtain() { s_read "$3" >"$4"; }\ns_share() { :; }\n'
-    : scriptOf('engine/obtain', { AUTHORITY: caPem, GIVING, STALLED: STALLED_SECONDS });
+    : scriptOf('engine/obtain', { CA_PEM: caPem, GIVING, STALLED: STALLED_SECONDS });
 
 /** Serves archives until its input ends. Prints `giving PORT`. */
 const givingScript = ({ certificatePem, keyPem, from }: RelayIdentity): Shell =>

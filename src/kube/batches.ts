@@ -8,6 +8,7 @@ import type { Runner } from '../remote/runner.ts';
 import { readAnswer } from './answer.ts';
 import { kubeOn, type ObjectName } from './client.ts';
 import { KubeError, orUnavailable, unlessMissing } from './errors.ts';
+import { apiPathOf } from './resources.ts';
 
 /** A field set of metadata.managedFields: `f:NAME` for a key, `k:{...}` and `v:...` for list entries. */
 export type OwnedFields = { [field: string]: OwnedFields };
@@ -92,7 +93,7 @@ export function objectsOn(runner: Runner, requestSeconds = REQUEST_SECONDS): Kub
   /** True unless discovery says that the kind does not exist. */
   async function mayBeServed({ apiVersion, kind }: ObjectName): Promise<boolean> {
     const discovery = z.object({ resources: z.array(z.object({ kind: z.string() })) });
-    const path = `/${apiVersion.includes('/') ? 'apis' : 'api'}/${apiVersion}`;
+    const path = apiPathOf(apiVersion);
     const kinds = await orUnavailable(
       unlessMissing(kubeOn(runner, undefined, requestSeconds).raw(path)).then((text) =>
         text === undefined ? [] : readAnswer(host, text, discovery).resources,

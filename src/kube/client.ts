@@ -6,7 +6,7 @@ import type { Runner, RunOptions } from '../remote/runner.ts';
 import { readAnswer } from './answer.ts';
 import { isKubeError, KubeError, unlessMissing } from './errors.ts';
 import { pageOf } from './objects.ts';
-import { kubectlNameOf, pathOf, type Collection, type ObjectRef, type Resource } from './resources.ts';
+import { kubectlNameOf, pathOf, resources, type Collection, type ObjectRef, type Resource } from './resources.ts';
 import { followEvents } from './watch.ts';
 
 export interface ListOptions {
@@ -215,7 +215,7 @@ export function kubeOn(runner: Runner, signal?: AbortSignal, requestSeconds = RE
     deleteAll: ({ resource, namespace }, options) => remove(pathOf({ resource, namespace }), options),
 
     async evict({ namespace, name }, deleteOptions = {}) {
-      const path = `${pathOf({ resource: { apiVersion: 'v1', plural: 'pods' }, namespace, name })}/eviction`;
+      const path = `${pathOf({ resource: resources.pods, namespace, name })}/eviction`;
       const eviction = { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { namespace, name }, deleteOptions };
       await unlessMissing(kubectl(`evict the pod ${namespace}/${name}`, ['create', '--raw', path, '--filename=-'], eviction));
     },

@@ -37,11 +37,13 @@ export const resources = {
   podDisruptionBudgets: { apiVersion: 'policy/v1', plural: 'poddisruptionbudgets' },
 } as const satisfies Record<string, Resource>;
 
+/** The URL path of an API group and version, which also lists its resources. */
+export const apiPathOf = (apiVersion: string): string => `/${apiVersion.includes('/') ? 'apis' : 'api'}/${apiVersion}`;
+
 /** The URL path of an object, or without a name that of its collection. */
 export function pathOf({ resource, namespace, name }: Collection & { name?: string }): string {
-  const root = resource.apiVersion.includes('/') ? 'apis' : 'api';
   const segments = [...(namespace === undefined ? [] : ['namespaces', namespace]), resource.plural, ...(name === undefined ? [] : [name])];
-  return `/${root}/${resource.apiVersion}/${segments.map(encodeURIComponent).join('/')}`;
+  return `${apiPathOf(resource.apiVersion)}/${segments.map(encodeURIComponent).join('/')}`;
 }
 
 /** The resource as kubectl takes it, with version and group, so that no custom resource of the same name can match. */

@@ -22,6 +22,7 @@ import { awaitedImages } from './runtime.ts';
 import { recordedOf } from './steps/drift.ts';
 import { installOn, stepsOf } from './steps/install.ts';
 import { addonStep, apiStep, identityStep, kubeletUpStep, expiredRestartStep, healthyStep, unitStep } from './steps/step-ids.ts';
+import { RETRY_SECONDS } from './tasks/retry.ts';
 
 export const addons: Phase<Context> = {
   id: 'addons',
@@ -109,9 +110,6 @@ function templateStep(context: Context, builtIn: BuiltIn, { host, files }: { hos
     after: [...builtInSteps(context, isBefore), ...(firstNodes ? podPrerequisites(context, firstNodes, addon.images ?? []) : [])],
   };
 }
-
-/** An API server or a webhook may be starting. */
-export const RETRY_SECONDS = 60;
 
 function pruneSteps(context: Context): Desired[] {
   return prunings(context).flatMap((planned) => {

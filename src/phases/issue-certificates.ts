@@ -162,7 +162,7 @@ export function certificateState(
   const { files } = stateOf(context, host);
   const key = `${host.name}/${spec.name}`;
   const issued = context.inventory.certificates[key];
-  const isAnswered = answered(context, host, spec) === 'anew';
+  const isAnswered = answered(context, host, spec) === 'newly';
   const status = certificateStatus({
     spec: withMaxDays(context, spec),
     issued,
@@ -195,21 +195,21 @@ const signerIn = (context: Context, name: CaName): CaRecord | undefined =>
 
 const signedElsewhere = (context: Context, name: CaName): boolean => signsElsewhere(signerIn(context, name));
 
-/** Whether an external CA has signed the certificate. `anew` means that it has not been deployed to a host yet. */
-function answered(context: Context, host: Host, spec: CertificateSpec): 'no' | 'before' | 'anew' {
+/** Whether an external CA has signed the certificate. `newly` means that it has not been deployed to a host yet. */
+function answered(context: Context, host: Host, spec: CertificateSpec): 'no' | 'before' | 'newly' {
   const signer = signerIn(context, spec.authority);
   const key = `${host.name}/${spec.name}`;
   const answer = signer && answerTo(context.inventory, { key, spec, signer, now: context.now });
   if (answer === undefined) return 'no';
   const issued = context.inventory.certificates[key];
-  return answer.keySha256 === issued?.keySha256 && answer.notAfter === issued.notAfter ? 'before' : 'anew';
+  return answer.keySha256 === issued?.keySha256 && answer.notAfter === issued.notAfter ? 'before' : 'newly';
 }
 
 /** Whether this plan cannot issue a certificate, because its CA is external and has not signed it. */
 export function lacksSignature(context: Context, host: Host, spec: CertificateSpec): boolean {
   // The successor of a lost CA signs in its place.
   if (issuerOf(context.inventory, spec.authority) !== context.inventory.authorities[spec.authority]) return false;
-  const enough = renewalOf(context)?.has(`${host.name}/${spec.name}`) ? ['anew'] : ['before', 'anew'];
+  const enough = renewalOf(context)?.has(`${host.name}/${spec.name}`) ? ['newly'] : ['before', 'newly'];
   return signedElsewhere(context, spec.authority) && !enough.includes(answered(context, host, spec));
 }
 

@@ -8,7 +8,7 @@ import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { shortDigestOf } from '../engine/plan.ts';
 import { stepId, type Desired, type StepId } from '../engine/step.ts';
-import { builtInSteps, isDependency, RETRY_SECONDS } from './addons.ts';
+import { builtInSteps, isDependency } from './addons.ts';
 import { canRunPods, deferredAddons } from './addons/deferred.ts';
 import { prunings, wantedSets, type PlannedPruning } from './addons/compare.ts';
 import { applyStep, concernOf, pruneStep } from './addons/steps.ts';
@@ -18,6 +18,7 @@ import { helmSteps } from './helm.ts';
 import { observerOf } from './observer.ts';
 import { awaitedImages } from './runtime.ts';
 import { apiStep, readyStep } from './steps/step-ids.ts';
+import { RETRY_SECONDS } from './tasks/retry.ts';
 
 export const userManifests: Phase<Context> = {
   id: 'user-manifests',

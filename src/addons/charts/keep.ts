@@ -2,7 +2,7 @@ import * as z from 'zod';
 import { readAnswer } from '../../kube/answer.ts';
 import type { Kube } from '../../kube/client.ts';
 import { unlessMissing } from '../../kube/errors.ts';
-import type { ObjectRef } from '../../kube/resources.ts';
+import { apiPathOf, type ObjectRef } from '../../kube/resources.ts';
 import type { RenderedObject } from './objects.ts';
 
 const discoverySchema = z.object({ resources: z.array(z.object({ name: z.string(), kind: z.string(), namespaced: z.boolean() })) });
@@ -11,7 +11,7 @@ const discoverySchema = z.object({ resources: z.array(z.object({ name: z.string(
 export async function locate(kube: Kube, objects: readonly RenderedObject[], namespace: string): Promise<Map<RenderedObject, ObjectRef>> {
   const located = new Map<RenderedObject, ObjectRef>();
   for (const apiVersion of new Set(objects.map((object) => object.apiVersion))) {
-    const text = await unlessMissing(kube.raw(`/${apiVersion.includes('/') ? 'apis' : 'api'}/${apiVersion}`));
+    const text = await unlessMissing(kube.raw(apiPathOf(apiVersion)));
     const served = text === undefined ? [] : readAnswer(kube.host, text, discoverySchema).resources;
     for (const object of objects.filter((candidate) => candidate.apiVersion === apiVersion)) {
       const type = served.find(({ name, kind }) => kind === object.kind && !name.includes('/'));

@@ -6,7 +6,7 @@ import { finding, type UpgradeCheck } from './rehearsal.ts';
 const YEAR = 365 * DAY;
 
 /** No certificate outlives its CA, and an upgrade does not rotate CAs. */
-export const authorities: UpgradeCheck = {
+export const caExpiry: UpgradeCheck = {
   id: 'authorities',
   title: 'No CA expires within a year',
   run: ({ inventory, now }) =>

@@ -1,4 +1,4 @@
-import { authorities } from './ca-expiry.ts';
+import { caExpiry } from './ca-expiry.ts';
 import { budgets } from './budgets.ts';
 import { doubleBudgets } from './double-budgets.ts';
 import { localFiles } from './local-files.ts';
@@ -25,5 +25,5 @@ export const upgradeChecks: readonly UpgradeCheck[] = [
   webhooks,
   removedApis,
   storedVersions,
-  authorities,
+  caExpiry,
 ];

@@ -4,7 +4,7 @@ import type { TaskTools } from '../steps/api-task.ts';
 type Waiting = Pick<TaskTools, 'clock' | 'signal'>;
 
 /** Seconds for which a task repeats a request: an API server or a webhook may be restarting. */
-const RETRY_SECONDS = 60;
+export const RETRY_SECONDS = 60;
 
 /** Every attempt starts kubectl or etcdctl, so the pause grows with the time that has passed. */
 const pauseAfter = (elapsedMs: number): number => Math.min(2000, Math.max(500, elapsedMs / 10));

@@ -3,7 +3,7 @@
 #
 # `s_obtain INDEX DIGEST SIZE FILE` requests an archive from the operator, who sends the bytes or names a peer that has them. If the
 # download from a peer fails or does not match the digest, the request is repeated; on success, `s_checked` holds the digest.
-# `s_share FILE DIGEST` offers a verified archive to other hosts, if this host serves archives (GIVING). AUTHORITY is the CA certificate
+# `s_share FILE DIGEST` offers a verified archive to other hosts, if this host serves archives (GIVING). CA_PEM is the CA certificate
 # that verifies peers. A peer that takes more than STALLED seconds for 4 MiB is abandoned.
 
 s_obtain() {
@@ -19,7 +19,7 @@ s_obtain() {
 s_take() {
   # The peer serves one client at a time, so only its reachability can be checked quickly.
   ! command -v bash >/dev/null || timeout 5 bash -c ': <>"/dev/tcp/$0/$1"' "$s_from" "$s_port" 2>/dev/null || return 1
-  printf '%s\n' "$AUTHORITY" >"$2.authority"
+  printf '%s\n' "$CA_PEM" >"$2.authority"
   mkfifo "$2.stream" || return
   printf 'GET /%s HTTP/1.0\r\n\r\n' "$1" |
     timeout --foreground 500 openssl s_client -quiet -verify_return_error -verify_ip "$s_from" -CAfile "$2.authority" -connect "$s_from:$s_port" >"$2.stream" 2>/dev/null &

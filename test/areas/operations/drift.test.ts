@@ -67,7 +67,7 @@ describe('drift', () => {
   test.each([
     ['deleted', DELETED],
     ['a mixture of all else, and a repair that is killed', MIXTURE],
-  ])('of every file, link and directory of a control plane and a worker is mended: %s', (_, hands) => repaired(lab, hands));
+  ])('of every file, link and directory of a control plane and a worker is repaired: %s', (_, hands) => repaired(lab, hands));
 
   test('of a file that nobody may replace is named with its path, and mended when somebody may', async () => {
     await lab.on('w-1', 'chmod 0644 /etc/kubernetes/pki/flannel-node.key && chattr +i /etc/kubernetes/pki/flannel-node.key');

@@ -105,4 +105,4 @@ test('a pod that runs twice, since the files of containerd were deleted, is name
   expect((await lab.ok('verify')).stdout).not.toContain('has lost track');
 });
 
-test.each(ROUNDS)('every file, link and directory of a control plane and a worker is mended: %s', (_, hands) => repaired(lab, hands));
+test.each(ROUNDS)('every file, link and directory of a control plane and a worker is repaired: %s', (_, hands) => repaired(lab, hands));

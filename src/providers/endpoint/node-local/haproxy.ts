@@ -17,11 +17,11 @@ const PAIR = `${RUN}/client.pem`;
 const bothOf = sh`cat ${client.certificatePath} ${client.keyPath}`;
 /** HAProxy's admin socket. */
 export const ENDPOINT_SOCKET = `${RUN}/haproxy.sock`;
-const AUTHORITY = `${PKI}/ca.crt`;
+const CA_FILE = `${PKI}/ca.crt`;
 /** The files that HAProxy reads again on a reload, which keeps connections open. */
 export const ENDPOINT_READS: readonly string[] = [CONFIG, client.certificatePath, client.keyPath];
 /** Shell text that succeeds if HAProxy has loaded the current version of these files and of the CA certificate. */
-export const ENDPOINT_HAS_READ = `cmp -s ${CONFIG} ${CONFIG_IN_USE} && [ ! ${AUTHORITY} -nt ${CONFIG_IN_USE} ] && ${bothOf} | cmp -s - ${PAIR}`;
+export const ENDPOINT_HAS_READ = `cmp -s ${CONFIG} ${CONFIG_IN_USE} && [ ! ${CA_FILE} -nt ${CONFIG_IN_USE} ] && ${bothOf} | cmp -s - ${PAIR}`;
 
 /** Shell text that removes the load balancer from a node that no longer uses it. The package stays until the host is reset. */
 export const REMOVE_ENDPOINT = sh`! grep -qsF ${`127.0.0.1:${API_ENDPOINT_PORT}`} /etc/kubernetes/*.conf || exit 0
@@ -95,7 +95,7 @@ export const apiEndpoint: Component = {
           template: 'api-endpoint/haproxy.cfg.hbs',
           data: {
             port: API_ENDPOINT_PORT,
-            authority: AUTHORITY,
+            authority: CA_FILE,
             pair: PAIR,
             socket: ENDPOINT_SOCKET,
             backend: ENDPOINT_BACKEND,
