@@ -1,10 +1,11 @@
 import { isSlipwayError, reworded, type SlipwayError } from '../base/errors.ts';
 import { contentOf, identityOf, type ManifestEntry } from '../config/manifests.ts';
+import { orUnavailable } from '../kube/errors.ts';
 import { resources } from '../kube/resources.ts';
 import { tryInCanary } from './canary.ts';
 import { compareSet, type Change, type Found } from './changes.ts';
 import { notReady } from './failures.ts';
-import { emptyInventory, readInventories, type Inventory } from './inventory.ts';
+import { configMapsOf, emptyInventory, readInventories, type Inventory } from './inventory.ts';
 import { NO_OBJECTS, readLive } from './live.ts';
 import { fieldManagerOf, type ObjectSet, type Session } from './object-set.ts';
 import { hasReadiness, readinessOf, type Readiness } from './readiness.ts';
@@ -31,7 +32,24 @@ export interface ApplyOptions {
  * and stays for diagnosis. Safe to interrupt and to repeat. Throws ADDON_FAILED, ADDON_IMMUTABLE or ADDON_NOT_READY.
  */
 export async function applySet(session: Session, set: ObjectSet, options: ApplyOptions): Promise<void> {
-  const found = await readAgain(session, set, options);
+  return applyOver(session, set, { ...options, found: await readAgain(session, set, options) });
+}
+
+/** As applySet, for a template on a cluster that this run creates. Nothing needs to be read, and usually one request does it all. */
+export async function createSet(session: Session, set: ObjectSet, options: ApplyOptions): Promise<void> {
+  const found = nothingOf(set);
+  if (options.wait !== 'all') {
+    const inventory = { ...found.inventory, digest: set.digest, entries: set.entries.map(({ object }) => object) };
+    const sending = session.objects.apply([...set.entries.map(contentOf), ...configMapsOf(inventory)], fieldManagerOf(set));
+    if (await orUnavailable(sending.then(() => true))) return;
+  }
+  // This repeats what was refused, and corrects an inventory that was accepted without all of its objects.
+  return applyOver(session, set, { ...options, found });
+}
+
+const nothingOf = (set: ObjectSet): Found => ({ inventory: emptyInventory(set), live: NO_OBJECTS });
+
+async function applyOver(session: Session, set: ObjectSet, { found, ...options }: ApplyOptions & { found: Found }): Promise<void> {
   const { changes, isDue } = compareSet(set, found);
   if (!isDue) return;
   const { digest, pending } = found.inventory;
@@ -81,7 +99,7 @@ async function readAgain(session: Session, set: ObjectSet, { retrySeconds }: App
     return true;
   });
   // New templates are sent in full, whatever is there.
-  if (inventory === undefined && set.source === 'built-in') return { inventory: emptyInventory(set), live: NO_OBJECTS };
+  if (inventory === undefined && set.source === 'built-in') return nothingOf(set);
   return {
     inventory: inventory ?? emptyInventory(set),
     live: await readLive(

@@ -1,10 +1,11 @@
 import * as z from 'zod';
+import { identityOf } from '../config/manifests.ts';
 import { isKubeError } from '../kube/errors.ts';
 import { resources } from '../kube/resources.ts';
 import type { ReleaseId } from './charts/chart.ts';
 import { readRelease, type Release } from './charts/history.ts';
 import { INVENTORY_NAMESPACE, readInventories, uniqueEntries, type Inventory } from './inventory.ts';
-import { NO_OBJECTS, readLive, type LiveObjects } from './live.ts';
+import { liveObjects, NO_OBJECTS, type LiveObjects } from './live.ts';
 import type { ClusterApi, ObjectSet } from './object-set.ts';
 import { releaseEntries, type UserAddon } from './user-addon.ts';
 
@@ -39,10 +40,12 @@ export interface StateQuery {
   user: readonly UserAddon[] | undefined;
 }
 
-/** Reads the inventories, then every object that is wanted or listed. Without charts, that is two round trips for up to 500 objects. */
+/** Reads the inventories and the wanted objects side by side, and then those that are only listed. */
 export async function readAddonState(api: ClusterApi, { builtIn, templateSet, user }: StateQuery): Promise<AddonState> {
   try {
-    const stored = await readCompleted(api, templateSet);
+    const sets = [...builtIn, ...(user ?? []).map(({ set }) => set)];
+    const wanted = uniqueEntries(sets.flatMap(({ entries }) => entries.map(({ object }) => object)));
+    const [stored, first] = await Promise.all([readCompleted(api, templateSet), api.objects.read(wanted)]);
     const releases = user === undefined ? new Map<string, Release>() : await readReleases(api, stored, user);
     const inventories = stored.map((inventory): Inventory => {
       const release = releases.get(inventory.name);
@@ -50,8 +53,9 @@ export async function readAddonState(api: ClusterApi, { builtIn, templateSet, us
       return { ...inventory, entries: uniqueEntries([...more.map(({ object }) => object), ...inventory.entries]) };
     });
     const listed = inventories.flatMap(({ source, entries }) => (source === 'built-in' || user !== undefined ? entries : []));
-    const wanted = [...builtIn, ...(user ?? []).map(({ set }) => set)].flatMap(({ entries }) => entries.map(({ object }) => object));
-    const live = await readLive(api.objects, [...listed, ...wanted]);
+    const isRead = new Set(wanted.map(identityOf));
+    const rest = await api.objects.read(uniqueEntries(listed).filter((entry) => !isRead.has(identityOf(entry))));
+    const live = liveObjects({ found: [...first.found, ...rest.found], unknown: [...first.unknown, ...rest.unknown] });
     return { api: 'available', inventories: new Map(inventories.map((inventory) => [inventory.name, inventory])), releases, live };
   } catch (error) {
     if (!isKubeError(error)) throw error;

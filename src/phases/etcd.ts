@@ -59,7 +59,7 @@ export const etcd: Phase<Context> = {
 };
 
 /** Whether no member has ever started. */
-const isNotBootstrapped = (context: Context): boolean =>
+export const isNotBootstrapped = (context: Context): boolean =>
   etcdMembers(context.cluster).every((host) => wasRead(context, host) && !hasData(context, host));
 
 /** Rewrites the bootstrap member list, which a failed installation may have written from a cluster file that has since been corrected. */

@@ -1,11 +1,14 @@
 import type { Template } from '../../addons/addon.ts';
-import { applySet, type ApplyOptions } from '../../addons/apply.ts';
+import { applySet, createSet, type ApplyOptions } from '../../addons/apply.ts';
 import { applyChart, pruneChart } from '../../addons/chart-addon.ts';
 import { entriesIn, type Session } from '../../addons/object-set.ts';
 import { pruneSet } from '../../addons/prune.ts';
 import { isSlipwayError, SlipwayError } from '../../base/errors.ts';
 import { sh } from '../../base/quote.ts';
 import type { Runner } from '../../remote/runner.ts';
+import type { Context } from '../context/context.ts';
+import { isRestore } from '../context/intent.ts';
+import { isNotBootstrapped } from '../etcd.ts';
 import { apiTask, type TaskTools } from '../steps/api-task.ts';
 import { retry, waitUntil } from '../tasks/retry.ts';
 import { enabledBuiltIns, textOf } from './built-in.ts';
@@ -47,8 +50,12 @@ async function apply({ set: name, ...options }: ApplyParameters, tools: TaskTool
   }
   const { addon, template } = enabledBuiltIns(context).find((one) => one.template.name === name && set.source === 'built-in') ?? {};
   const entries = template?.hostFiles ? entriesIn(textOf(context, template, await readHostFiles(runner, template))) : set.entries;
-  return applySet(sessionOf(tools), { ...set, entries }, { ...options, ready: addon?.ready, now: new Date(clock.now()).toISOString() });
+  const write = template !== undefined && createsCluster(context) ? createSet : applySet;
+  return write(sessionOf(tools), { ...set, entries }, { ...options, ready: addon?.ready, now: new Date(clock.now()).toISOString() });
 }
+
+const createsCluster = (context: Context): boolean =>
+  context.addonState?.api === 'unavailable' && isNotBootstrapped(context) && !isRestore(context);
 
 async function readHostFiles(runner: Runner, { hostFiles = {}, summary }: Template): Promise<Record<string, string>> {
   const files = Object.entries(hostFiles);

@@ -1,4 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { createSet } from '../../../src/addons/apply.ts';
+import { deleteInventory, readInventories } from '../../../src/addons/inventory.ts';
 import { entriesIn, type ObjectSet } from '../../../src/addons/object-set.ts';
 import { kustomizationSet, manifestsSet } from '../../../src/addons/user-addon.ts';
 import { systemClock } from '../../../src/base/clock.ts';
@@ -187,6 +189,23 @@ describe('an add-on', () => {
     await apply([]);
     expect(await kubectl('get configmaps -A -o name')).not.toMatch(/many-|slipway-addon-manifests/);
   });
+});
+
+test('on a new cluster, a template counts as applied only if all of its objects were accepted', async () => {
+  const api = apiOn(cluster.observer);
+  const session = { ...api, progress() {}, waitUntil: (_: number, condition: () => Promise<boolean>) => condition() };
+  const options = { summary: 'apply it', wait: 'none', timeoutSeconds: 1, retrySeconds: 1, now: '' } as const;
+  const create = (name: string, text: string) =>
+    createSet(session, { name, addon: name, source: 'built-in', entries: entriesIn(text), digest: 'new' }, options);
+
+  await create('good', note('good', 'a'));
+  await expect(create('bad', note('bad', 'a', 'nowhere'))).rejects.toMatchObject({ code: 'ADDON_FAILED' });
+
+  const inventories = await readInventories(api.kube);
+  expect(inventories.get('good')).toMatchObject({ digest: 'new', pending: false, entries: [{ name: 'good' }] });
+  expect(inventories.get('bad')).toMatchObject({ digest: '', pending: true });
+  expect(await get(`${CONFIG_MAPS}/good`)).toMatchObject({ data: { text: 'a' } });
+  for (const name of ['good', 'bad']) await deleteInventory(api, inventories.get(name)!);
 });
 
 test('the inventories of earlier releases are migrated without a write to any object', async () => {
