@@ -3,7 +3,7 @@ import { expires } from './changes.ts';
 import type { LoadedChart } from './charts/chart.ts';
 import { readRelease, type Release } from './charts/history.ts';
 import type { RenderedObject } from './charts/objects.ts';
-import { applyRelease, uninstallRelease, type ReleaseTools } from './charts/release.ts';
+import { applyRelease, uninstallRelease, type KeepOptions, type ReleaseTools } from './charts/release.ts';
 import { dataIn, isCustomResource } from './data.ts';
 import type { Revision } from './diff.ts';
 import { emptyInventory, readInventories, uniqueEntries, writeInventory, type Inventory } from './inventory.ts';
@@ -40,7 +40,7 @@ export function compareChart(set: ObjectSet, release: Release | undefined, live:
   return { isApplied, missing: missing.map(({ object }) => object), revisions };
 }
 
-export interface ChartChange {
+export interface ChartChange extends Pick<KeepOptions, 'deleteData'> {
   set: ObjectSet;
   chart: LoadedChart;
   /** The objects that other add-ons want. */
@@ -48,7 +48,7 @@ export interface ChartChange {
 }
 
 /** Installs or upgrades the release. Helm deletes neither user data nor objects that have moved to another add-on. Throws as `applyRelease`. */
-export async function applyChart(session: Session & ReleaseTools, { set, chart, others }: ChartChange): Promise<void> {
+export async function applyChart(session: Session & ReleaseTools, { set, chart, others, deleteData }: ChartChange): Promise<void> {
   const { namespace } = chart;
   const inventories = await readInventories(session.kube);
   const stored = inventories.get(set.name) ?? emptyInventory(set);
@@ -66,7 +66,9 @@ export async function applyChart(session: Session & ReleaseTools, { set, chart, 
     return dataIn(contentOf(entry!)) !== undefined || elsewhere.has(identityOf({ ...entry!.object, namespace: '' }));
   };
   // A new revision runs the chart's hooks, so none is made if only the inventory is behind.
-  const { kept } = (await isInstalled(session, { set, chart, others })) ? { kept: [] } : await applyRelease(session, chart, { keep });
+  const { kept } = (await isInstalled(session, { set, chart, others }))
+    ? { kept: [] }
+    : await applyRelease(session, chart, { keep, deleteData });
   const released = (await readRelease(session.kube, chart))?.objects() ?? [];
   const entries = uniqueEntries([...inventory.entries, ...refsOf(kept), ...refsOf(released)]);
   await writeInventory(session, { ...inventory, entries, digest: set.digest, pending: false });
@@ -101,8 +103,12 @@ async function adopt({ objects }: Session, { set, chart }: ChartChange, inventor
 }
 
 /** Uninstalls the release of a removed chart, then prunes what Helm has left. Throws as `uninstallRelease` and `pruneSet`. */
-export async function pruneChart(session: Session & ReleaseTools, inventory: Inventory, options: PruneOptions): Promise<void> {
-  const { pruning, isRemoved } = options;
+export async function pruneChart(
+  session: Session & ReleaseTools,
+  inventory: Inventory,
+  options: PruneOptions & Pick<KeepOptions, 'deleteData'>,
+): Promise<void> {
+  const { pruning, isRemoved, deleteData } = options;
   const id = releaseOf(inventory);
   const release = id && (await readRelease(session.kube, id));
   const refsOf = (objects: readonly RenderedObject[]): ManifestObject[] =>
@@ -111,7 +117,7 @@ export async function pruneChart(session: Session & ReleaseTools, inventory: Inv
     const keep = (object: RenderedObject): boolean => !pruning.deleted.some(namedBy(refsOf([object])));
     // Helm would delete an operator together with its custom resources, whose finalizers would then stay.
     await deleteObjects(session, inventory, { planned: pruning.deleted.filter(isCustomResource), operatorsLeave: true });
-    await uninstallRelease(session, release, { keep });
+    await uninstallRelease(session, release, { keep, deleteData });
   }
   // The plan was made from a rendering without a cluster, which may lack objects that the release still has.
   const isReleased = namedBy(release && !isRemoved ? refsOf(release.objects()) : []);

@@ -1,4 +1,5 @@
 import type { ChartConfig } from '../../config/addon-sources.ts';
+import type { Hooks } from './hooks.ts';
 import type { RenderedObject } from './objects.ts';
 import type { Values } from './values.ts';
 
@@ -25,6 +26,8 @@ export interface LoadedChart extends ReleaseId, Pick<ChartConfig, 'timeoutSecond
    * random functions can give other results when the chart is installed.
    */
   objects: readonly RenderedObject[];
+  /** Rendered like `objects`. */
+  hooks?: Hooks;
   /** The contents of the chart's crds/ directories. They are applied on every change, are not part of the release, and are never deleted. */
   crds: readonly RenderedObject[];
   /** Of the objects and the hooks, and the entry's own `images`. */

@@ -4,6 +4,7 @@ import { SlipwayError } from '../../base/errors.ts';
 import type { Kube } from '../../kube/client.ts';
 import { resources } from '../../kube/resources.ts';
 import type { ReleaseId } from './chart.ts';
+import { hooksSchema } from './hooks.ts';
 import { objectsIn, type RenderedObject } from './objects.ts';
 
 /** Marks the releases that Slipway manages. Helm copies labels from one revision to the next. */
@@ -33,6 +34,7 @@ const recordSchema = z.looseObject({
   info: z.looseObject({ status: z.string().regex(/^[a-z-]{1,30}$/), description: z.string().default('') }),
   chart: z.looseObject({ metadata: z.looseObject({ name: z.string(), version: z.string() }) }),
   manifest: z.string().default(''),
+  hooks: hooksSchema,
 });
 
 const secretSchema = z.object({

@@ -7,6 +7,7 @@ import { size } from '../../base/words.ts';
 import type { ChartConfig } from '../../config/addon-sources.ts';
 import { readNamedFile } from './access.ts';
 import type { LoadedChart } from './chart.ts';
+import { hooksAmong } from './hooks.ts';
 import { imagesOf, objectsIn } from './objects.ts';
 import { digestOfPackage, invalidChart, packageChart } from './package.ts';
 import { fetchChart, type ChartFetching } from './pull.ts';
@@ -64,7 +65,7 @@ async function render(
   { name, namespace, images }: ChartConfig,
   { path, values }: { path: string; values: Values },
   { helm, tools }: ChartFetching,
-): Promise<Pick<LoadedChart, 'objects' | 'crds' | 'images'>> {
+): Promise<Pick<LoadedChart, 'objects' | 'hooks' | 'crds' | 'images'>> {
   const flags = [`--namespace=${namespace}`, `--kube-version=${tools.kubernetesVersion}`, '--include-crds', '--skip-tests', '--values=-'];
   const { failed, stdout, stderr } = await helm.run(['template', name, path, ...flags], values.text);
   if (failed)
@@ -83,6 +84,7 @@ async function render(
   const templated = parsed.flatMap(({ isCrd, objects }) => (isCrd ? [] : objects));
   return {
     objects: templated.filter(({ metadata }) => metadata.annotations?.['helm.sh/hook'] === undefined),
+    hooks: hooksAmong(templated),
     crds: parsed.flatMap(({ isCrd, objects }) => (isCrd ? objects : [])),
     images: [...new Set([...imagesOf(templated), ...images])],
   };

@@ -46,7 +46,7 @@ async function apply({ set: name, ...options }: ApplyParameters, tools: TaskTool
   const chart = context.userAddons?.find((addon) => addon.set.name === name)?.chart;
   if (chart !== undefined) {
     const others = [...sets.values()].flatMap((other) => (other === set ? [] : other.entries.map(({ object }) => object)));
-    return applyChart(sessionOf(tools), { set, chart, others });
+    return applyChart(sessionOf(tools), { set, chart, others, deleteData: context.deleteData });
   }
   const { addon, template } = enabledBuiltIns(context).find((one) => one.template.name === name && set.source === 'built-in') ?? {};
   const entries = template?.hostFiles ? entriesIn(textOf(context, template, await readHostFiles(runner, template))) : set.entries;
@@ -85,7 +85,11 @@ export interface PruneParameters {
 export const pruneAddon = apiTask<PruneParameters>('prune-addon', async ({ set, files }, tools) => {
   const all = prunings(tools.context);
   const { inventory, ...planned } = all.find((one) => one.inventory.name === set)!;
-  const options = { ...planned, operatorsLeave: all.some((other) => other.inventory !== inventory && other.pruning.deleted.length > 0) };
+  const options = {
+    ...planned,
+    deleteData: tools.context.deleteData,
+    operatorsLeave: all.some((other) => other.inventory !== inventory && other.pruning.deleted.length > 0),
+  };
   // Delete the files first: a later run retries this step only while the inventory exists.
   if (files.length > 0) await tools.runner.run(sh`rm -f ${files}`);
   await retry(tools, () => (inventory.source === 'chart' ? pruneChart : pruneSet)(sessionOf(tools), inventory, options));

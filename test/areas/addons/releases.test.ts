@@ -2,6 +2,7 @@ import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { stringify } from 'yaml';
 import type { LoadedChart } from '../../../src/addons/charts/chart.ts';
 import { readHistory, readManagedReleases, readRelease, rewrite } from '../../../src/addons/charts/history.ts';
 import { CHART_ARGUMENTS, HELM, runHelm } from '../../../src/addons/charts/host-helm.ts';
@@ -155,6 +156,32 @@ test('a failed installation leaves the objects that it adopted', async () => {
   const error = await failureOf(applyRelease(tools, await shop('adopting', '2.0.0', { port: '98765' }), LAMPS));
   expect([error?.code, before.length > 0]).toEqual(['RELEASE_FAILED', true]);
   expect(await list('/api/v1/namespaces/adopting/configmaps')).toEqual(before);
+});
+
+test('a hook object with data is deleted only on request, and never by a rollback', async () => {
+  const annotations = { 'helm.sh/hook': 'pre-install,pre-upgrade,pre-rollback,pre-delete' };
+  const hook = { apiVersion: 'example.com/v1', kind: 'Lamp', metadata: { name: 'attic', annotations }, spec: { watts: 5 } };
+  await writeFiles(join(directory, 'hooked'), { ...shopChart('2.0.0'), 'templates/attic.yaml': stringify(hook) });
+  const uid = async (): Promise<unknown> =>
+    (JSON.parse(await cluster.ask('GET', '/apis/example.com/v1/namespaces/hooked/lamps/attic')) as RenderedObject).metadata['uid'];
+  const chart = await shop('hooked', 'hooked');
+  await applyRelease(tools, chart, LAMPS);
+  const first = await uid();
+
+  for (const operation of [applyRelease, uninstallRelease])
+    expect(await failureOf(operation(tools, chart, LAMPS))).toMatchObject({
+      code: 'REMOVE_STRANDS_DATA',
+      message: expect.stringContaining('attic'),
+    });
+  expect(await readRelease(tools.kube, chart)).toMatchObject({ revision: 1, status: 'deployed', digest: chart.digest });
+
+  // This chart lacks the hook, but the revision that the rollback returns to has it.
+  const error = await failureOf(applyRelease(tools, await shop('hooked', '2.0.0', { image: 'none' }), LAMPS));
+  expect(error?.message).toBe('the Helm release hooked/shop could not be upgraded, and was rolled back');
+  expect(await uid()).toBe(first);
+
+  await applyRelease(tools, chart, { ...LAMPS, deleteData: true });
+  expect(await uid()).not.toBe(first);
 });
 
 test('a release that Slipway did not install, with client-side apply as in Helm 3, is left alone until it is handed over', async () => {
