@@ -88,7 +88,7 @@ function serve(channel, { marker, host, world }) {
 
 /** Bytes that a script reads beside itself: what its steps write, or archives, unless it asks for each. */
 function inputOf(script) {
-  const sizes = script.includes('\nAUTHORITY=') ? [] : [...script.matchAll(/^s_receive (?:\S+ ){5}(\d+) /gm)];
+  const sizes = script.includes('s_report wants ') ? [] : [...script.matchAll(/^s_receive (?:\S+ ){5}(\d+) /gm)];
   return [...sizes, ...script.matchAll(/^BYTES=(\d+)$/gm)].reduce((sum, [, bytes]) => sum + Number(bytes), 0);
 }
 
