@@ -60,6 +60,19 @@ describe('nodes', () => {
     const { ok } = await queryApi(nodes, context({ patience, runner: async () => host }));
     expect([host.calls.length, ok === 'fail']).toEqual([requests, patience === 0]);
   });
+
+  test('are read by name after a run on a few hosts of a large cluster', async () => {
+    const leftOut = Array.from({ length: 100 }, (_, i) => `other-${i}`);
+    const before = nodesProbe(['cp-1', 'w-1', 'removed', 'x', ...leftOut].map(healthy).join('\n'));
+    const items = nodeObjects(`${ALL}\n${healthy('x')}`);
+    const host = scriptedHost().on('--filename=-', JSON.stringify({ items }));
+    const states = { 'cp-1': { ...emptyState, probes: { nodes: before } } };
+    const result = await queryApi(nodes, context({ leftOut, states, statesAreCurrent: false, runner: async () => host }));
+    expect(result).toMatchObject({ ok: 'warn', message: 'x: a node that is not in the cluster file' });
+    expect(host.calls).toHaveLength(1);
+    expect(host.calls[0]!.stdin.toString()).toContain('removed');
+    expect(host.calls[0]!.stdin.toString()).not.toContain('other-');
+  });
 });
 
 describe('a check of the API', () => {
