@@ -45,6 +45,7 @@ export function hostsToRead({ hosts, ...cluster }: Cluster, limit: readonly stri
 
 /** Whether other hosts' files contain this host's name or address, and only its facts can supply them. */
 export function isIndispensable(cluster: Omit<Cluster, 'hosts'>, host: Host): boolean {
+  if (!isServer(host)) return false;
   const isInClusterFile = host.named && normalize({ ...cluster, hosts: [host] }, {}).cluster.hosts[0]!.privateAddress !== undefined;
-  return isServer(host) && !isInClusterFile;
+  return !isInClusterFile;
 }
