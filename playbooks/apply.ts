@@ -25,6 +25,7 @@ import { snapshots } from '../src/phases/snapshots.ts';
 import { saveEtcd } from '../src/phases/upgrade/save-etcd.ts';
 import { userManifests } from '../src/phases/user-manifests.ts';
 import { checkBundle } from '../src/checks/guards/bundle.ts';
+import { refuseRemovingStorage, refuseUnmetPrerequisites } from '../src/checks/guards/catalog.ts';
 import { refuseChanges, refuseOtherChanges } from '../src/checks/guards/changes.ts';
 import { warnOfDeferredAddons } from '../src/checks/guards/deferred-addons.ts';
 import { refuseMissingFlagFiles } from '../src/checks/guards/flag-files.ts';
@@ -101,6 +102,8 @@ export const apply: Playbook<Context, CheckTools> = {
     refuseWithoutBootstrapHosts,
     refuseClosingNodePorts,
     refuseMissingFlagFiles,
+    refuseRemovingStorage,
+    refuseUnmetPrerequisites,
   ],
   verification: verifyEverything,
 };

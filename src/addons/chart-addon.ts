@@ -1,5 +1,6 @@
 import { contentOf, identityOf, type ManifestObject } from '../config/manifests.ts';
 import { expires } from './changes.ts';
+import { allowDeleteHooks, prepareNamespace, waitForResources } from './charts/catalog.ts';
 import type { LoadedChart } from './charts/chart.ts';
 import { readRelease, type Release } from './charts/history.ts';
 import type { RenderedObject } from './charts/objects.ts';
@@ -53,7 +54,8 @@ export async function applyChart(session: Session & ReleaseTools, { set, chart, 
   const inventories = await readInventories(session.kube);
   const stored = inventories.get(set.name) ?? emptyInventory(set);
   const refsOf = (objects: readonly RenderedObject[]): ManifestObject[] => releaseEntries(objects, namespace).map(({ object }) => object);
-  const inventory = await writeInventory(session, { ...stored, namespace, pending: true });
+  const inventory = await writeInventory(session, { ...stored, namespace, catalog: chart.catalog?.field, pending: true });
+  await prepareNamespace(session.kube, chart);
   await adopt(
     session,
     { set, chart, others },
@@ -71,7 +73,11 @@ export async function applyChart(session: Session & ReleaseTools, { set, chart, 
     : await applyRelease(session, chart, { keep, deleteData });
   const released = (await readRelease(session.kube, chart))?.objects() ?? [];
   const entries = uniqueEntries([...inventory.entries, ...refsOf(kept), ...refsOf(released)]);
-  await writeInventory(session, { ...inventory, entries, digest: set.digest, pending: false });
+  const isAwaited = chart.catalog?.ready !== undefined;
+  // The objects that were kept must be recorded even if the wait fails.
+  const recorded = isAwaited ? await writeInventory(session, { ...inventory, entries }) : inventory;
+  if (isAwaited) await waitForResources(session, set, chart);
+  await writeInventory(session, { ...recorded, entries, digest: set.digest, pending: false });
 }
 
 async function isInstalled({ kube, objects }: Session, { set, chart }: ChartChange): Promise<boolean> {
@@ -117,7 +123,8 @@ export async function pruneChart(
     const keep = (object: RenderedObject): boolean => !pruning.deleted.some(namedBy(refsOf([object])));
     // Helm would delete an operator together with its custom resources, whose finalizers would then stay.
     await deleteObjects(session, inventory, { planned: pruning.deleted.filter(isCustomResource), operatorsLeave: true });
-    await uninstallRelease(session, release, { keep, deleteData });
+    const hooks = await allowDeleteHooks(session.kube, inventory, deleteData === true);
+    await uninstallRelease(session, release, { keep, deleteData, hooks });
   }
   // The plan was made from a rendering without a cluster, which may lack objects that the release still has.
   const isReleased = namedBy(release && !isRemoved ? refsOf(release.objects()) : []);

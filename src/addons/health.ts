@@ -1,12 +1,14 @@
 import { groupBy } from '../base/group.ts';
 import { count } from '../base/words.ts';
+import { NOT_TESTED, type ReadyRule } from '../config/chart-catalog/entry.ts';
 import type { Cluster } from '../config/cluster.ts';
 import { isEnabled } from './addon.ts';
 import { catalog } from './catalog/index.ts';
 import { isJob } from './changes.ts';
+import { hasRule, readinessBy } from './charts/catalog.ts';
 import type { Release } from './charts/history.ts';
 import { unreadyHint, unreadyText, type UnreadyObject } from './failures.ts';
-import type { Inventory } from './inventory.ts';
+import type { Inventory, InventoryEntry } from './inventory.ts';
 import { readLive, type LiveObjects } from './live.ts';
 import { MANIFESTS, type ClusterApi, type SourceKind } from './object-set.ts';
 import { hasReadiness, readinessOf } from './readiness.ts';
@@ -22,12 +24,15 @@ export interface AddonHealth {
   objects: number;
   /** Of an installed chart: `NAME VERSION`. */
   chart?: string;
+  /** For a chart from the catalog: its field in spec.addons, and how far it is tested. */
+  catalog?: string;
+  note?: string;
   /** What is wrong, and what to do about it. */
   problem?: string;
   next?: string;
 }
 
-type Named = Pick<AddonHealth, 'name' | 'source'>;
+type Named = Pick<AddonHealth, 'name' | 'source' | 'catalog' | 'note'>;
 
 function namedIn(cluster: Cluster): Named[] {
   const { manifests, kustomize, charts } = cluster.addons;
@@ -35,9 +40,16 @@ function namedIn(cluster: Cluster): Named[] {
     ...catalog.filter((addon) => !addon.essential && isEnabled(addon, cluster)).map(({ name }): Named => ({ name, source: 'built-in' })),
     ...(manifests.length === 0 ? [] : [{ name: MANIFESTS, source: 'manifests' } as const]),
     ...kustomize.map(({ name }): Named => ({ name, source: 'kustomize' })),
-    ...charts.map(({ name }): Named => ({ name, source: 'chart' })),
+    ...charts.map(({ name, catalog: origin }): Named => ({ name, source: 'chart', ...(origin && { catalog: origin.field, note: NOT_TESTED }) })),
   ];
 }
+
+/** The rules for the custom resources of a chart from the catalog. */
+const rulesOf = ({ addons }: Cluster, addon: string): readonly ReadyRule[] =>
+  addons.charts.find(({ name }) => name === addon)?.catalog?.ready ?? [];
+
+const withReadiness = ({ entries }: Inventory, rules: readonly ReadyRule[]): InventoryEntry[] =>
+  entries.filter((entry) => hasReadiness(entry) || hasRule(rules, entry));
 
 /** The health of every add-on, from the cluster alone: none of the user's sources is read. Throws as Kube does. */
 export async function readHealth(api: ClusterApi, cluster: Cluster, templateSet: TemplateSets): Promise<AddonHealth[]> {
@@ -46,13 +58,13 @@ export async function readHealth(api: ClusterApi, cluster: Cluster, templateSet:
     readReleases(api, inventories, []),
     readLive(
       api.objects,
-      inventories.flatMap(({ entries }) => entries.filter(hasReadiness)),
+      inventories.flatMap((inventory) => withReadiness(inventory, rulesOf(cluster, inventory.addon))),
     ),
   ]);
   const keyOf = ({ name, source }: Named): string => `${source} ${name}`;
   const byAddon = groupBy(inventories, ({ addon, source }) => keyOf({ name: addon, source }));
   const named = namedIn(cluster);
-  const wanted = named.map((addon) => healthOf(addon, byAddon.get(keyOf(addon)) ?? [], { live, releases }));
+  const wanted = named.map((addon) => healthOf(addon, byAddon.get(keyOf(addon)) ?? [], { live, releases, rules: rulesOf(cluster, addon.name) }));
   const unlisted = catalog.filter(({ essential, staysWhenDisabled }) => essential || staysWhenDisabled);
   const known = new Set([...named.map(keyOf), ...unlisted.map(({ name }) => keyOf({ name, source: 'built-in' }))]);
   const removed = [...byAddon].flatMap(([key, own]): AddonHealth | [] => {
@@ -69,18 +81,18 @@ const objectsIn = (inventories: readonly Inventory[]): number => inventories.red
 function healthOf(
   addon: Named,
   inventories: readonly Inventory[],
-  found: { live: LiveObjects; releases: ReadonlyMap<string, Release> },
+  found: { live: LiveObjects; releases: ReadonlyMap<string, Release>; rules: readonly ReadyRule[] },
 ): AddonHealth {
   if (inventories.length === 0) return { ...addon, state: 'not-installed', objects: 0, next: 'slipway apply' };
   const release = inventories.map(({ name }) => found.releases.get(name)).find((one) => one !== undefined);
   const base = { ...addon, objects: objectsIn(inventories), ...(release && { chart: `${release.chart.name} ${release.chart.version}` }) };
   const ready = (addon.source === 'built-in' && catalog.find(({ name }) => name === addon.name)?.ready) || readinessOf;
-  const unready = inventories.flatMap(({ entries, pending }) =>
-    entries.filter(hasReadiness).flatMap((object): UnreadyObject | [] => {
+  const unready = inventories.flatMap((inventory) =>
+    withReadiness(inventory, found.rules).flatMap((object): UnreadyObject | [] => {
       const live = found.live.find(object);
       // A Job may have expired, and a failed change lists objects that were rolled back or never created.
-      if (live === undefined) return isJob({ object }) || pending ? [] : { object, why: 'it is missing' };
-      const why = ready(live);
+      if (live === undefined) return isJob({ object }) || inventory.pending ? [] : { object, why: 'it is missing' };
+      const why = ready(live) ?? readinessBy(found.rules)(live);
       return why === undefined || (isJob({ object }) && !why.failed) ? [] : { object, ...why };
     }),
   );

@@ -24,6 +24,8 @@ export interface Inventory extends Pick<ObjectSet, 'name' | 'addon' | 'source'> 
   entries: readonly InventoryEntry[];
   /** For a chart: the namespace of its release. */
   namespace?: string | undefined;
+  /** For a chart from the catalog: its field in spec.addons. */
+  catalog?: string | undefined;
   /** The ConfigMaps that hold it now. */
   stored: { shards: number; legacy: boolean };
 }
@@ -59,6 +61,7 @@ const shardSchema = z.object({
   digest: z.string().default(''),
   pending: z.string().default(''),
   namespace: word.optional(),
+  catalog: z.string().optional(),
 });
 
 const configMapSchema = z.object({ metadata: z.object({ name: z.string() }), data: z.record(z.string(), z.string()).default({}) });
@@ -90,11 +93,12 @@ export function inventoriesIn(configMaps: readonly StoredConfigMap[]): Map<strin
   });
   for (const [name, own] of groupBy(shards, (shard) => shard.name)) {
     const sorted = own.toSorted((a, b) => a.shard - b.shard);
-    const { addon, source, digest, pending, namespace } = sorted[0]!;
+    const { addon, source, digest, pending, namespace, catalog } = sorted[0]!;
     const legacy = inventories.get(name);
     const entries = sorted.flatMap(({ objects }) => objects.split('\n').flatMap((line) => parseJson(line, entrySchema) ?? []));
     inventories.set(name, {
       ...{ name, addon, source, digest, namespace, pending: pending !== '' },
+      ...(catalog !== undefined && { catalog }),
       entries: uniqueEntries([...(legacy?.entries ?? []), ...entries]),
       stored: { shards: sorted.at(-1)!.shard + 1, legacy: legacy !== undefined },
     });
@@ -120,7 +124,7 @@ function legacyInventories(configMaps: readonly StoredConfigMap[]): Inventory[] 
  * The ConfigMaps of an inventory, in the order in which they are written. The number of shards only doubles, so an entry moves only to a new shard. New
  * shards are written first, and the first shard, whose digest counts, last: an interrupted write loses nothing.
  */
-export function configMapsOf({ name, addon, source, digest, pending, namespace, entries, stored }: Inventory): StoredConfigMap[] {
+export function configMapsOf({ name, addon, source, digest, pending, namespace, catalog, entries, stored }: Inventory): StoredConfigMap[] {
   const shards = 2 ** Math.ceil(Math.log2(Math.max(1, stored.shards, entries.length / SHARD_ENTRIES)));
   const byShard = groupBy(entries, (entry) => (shards === 1 ? 0 : parseInt(sha256Of(identityOf(entry)).slice(0, 6), 16) % shards));
   return Array.from({ length: shards }, (_, shard) => ({
@@ -130,6 +134,7 @@ export function configMapsOf({ name, addon, source, digest, pending, namespace, 
     data: {
       ...{ name, addon, source, shard: String(shard) },
       ...(shard === 0 ? { digest, pending: pending ? 'true' : '', ...(namespace === undefined ? {} : { namespace }) } : {}),
+      ...(shard === 0 && catalog !== undefined && { catalog }),
       objects: (byShard.get(shard) ?? []).map((entry) => `${JSON.stringify(entry)}\n`).join(''),
     },
   })).toReversed();

@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import type { CatalogOrigin } from './catalog-charts.ts';
 import * as fields from './fields.ts';
 
 /** Built-in add-ons, by the names that `dependsOn` uses for them. */
@@ -27,7 +28,7 @@ interface AddonEntry extends RegistryAccess {
   images: readonly string[];
 }
 
-/** An entry of spec.addons.charts. Paths are absolute. */
+/** An entry of spec.addons.charts, or a chart of a catalog entry. Paths are absolute. */
 export interface ChartConfig extends AddonEntry {
   namespace: string;
   /** `path` is a directory or an archive. */
@@ -35,6 +36,7 @@ export interface ChartConfig extends AddonEntry {
   /** May hold secrets. They override those of `valuesFile`. */
   values: Readonly<Record<string, unknown>>;
   valuesFile?: string | undefined;
+  catalog?: CatalogOrigin;
 }
 
 /** An entry of spec.addons.kustomize. Paths are absolute. */

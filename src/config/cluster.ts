@@ -36,6 +36,7 @@ export interface Cluster {
     metricsServer: boolean;
     manifests: readonly string[];
     kustomize: readonly KustomizationConfig[];
+    /** Those of spec.addons.charts, then those of the enabled catalog entries. */
     charts: readonly ChartConfig[];
   };
   /** Scheduled backups, which run on the hosts. Undefined if there are none. */

@@ -334,3 +334,8 @@ export const hostDirectory = text(
       : { complaint: 'is not the full path of a directory', suggestion: 'such as /mnt/backup/production' },
   { examples: ['/mnt/backup/production'] },
 );
+
+export const device = text(
+  (v) => (/^\/dev(\/\w[\w.:@+-]*)+$/.test(v) ? undefined : { complaint: 'is not the path of a device', suggestion: 'such as /dev/sdb' }),
+  { examples: ['/dev/sdb'] },
+);

@@ -10,6 +10,7 @@ import { show, toProblems, valueAt, withoutMisspelledFields } from './issues.ts'
 import { resolvePath } from './paths.ts';
 import { type Locate, type Problem, problemsError, toWarning, type Warning } from './problem.ts';
 import { toCluster } from './resolve.ts';
+import { explainRetired } from './retired.ts';
 import { checkRules } from './rules/rules.ts';
 import { inFile, salvage } from './salvage.ts';
 import { clusterFileSchema, KIND } from './schema.ts';
@@ -39,7 +40,8 @@ export function parseCluster(text: string, path: string): LoadedCluster {
   if (parsed === undefined) throw problemsError(sampleOfProblems(value, written), path, locate);
   if (!parsed.success) {
     const problems = toProblems(parsed.error.issues, value, { keysAt, examplesAt, allowedAt, written });
-    throw problemsError([...unread, ...withoutMisspelledFields(problems, value), ...problemsOfRest(value, problems, path)], path, locate);
+    const explained = withoutMisspelledFields(problems, value).map((problem) => explainRetired(problem, value));
+    throw problemsError([...unread, ...explained, ...problemsOfRest(value, problems, path)], path, locate);
   }
   const cluster = toCluster(parsed.data, (relative) => resolvePath(relative, path));
   const problems = checkRules(cluster, parsed.data);

@@ -1,4 +1,5 @@
 import { toChart, toKustomization } from './addon-sources.ts';
+import { catalogCharts } from './catalog-charts.ts';
 import type { BackupSchedule, Cluster, Host, Role, SshConfig, Taint } from './cluster.ts';
 import type { ClusterFile } from './schema.ts';
 import { parseTaint } from './syntax.ts';
@@ -25,11 +26,11 @@ export function toCluster(file: ClusterFile, resolvePath: (path: string) => stri
       source: typeof source === 'object' && 'bundle' in source ? { bundle: resolvePath(source.bundle) } : source,
     },
     addons: {
-      ...spec.addons,
       coredns: toCoredns(spec.addons.coredns),
+      metricsServer: spec.addons.metricsServer,
       manifests: spec.addons.manifests.map(resolvePath),
       kustomize: spec.addons.kustomize.map((entry) => toKustomization(entry, resolvePath)),
-      charts: spec.addons.charts.map((entry) => toChart(entry, resolvePath)),
+      charts: [...spec.addons.charts.map((entry) => toChart(entry, resolvePath)), ...catalogCharts(spec.addons, { network: spec.network, resolvePath })],
     },
     ...(spec.backup === undefined ? {} : { backup: toBackup(spec.backup, resolvePath) }),
     rollout: spec.rollout,

@@ -2,6 +2,7 @@ import * as z from 'zod';
 import { API_VERSION } from '../base/api-version.ts';
 import { chartEntry, kustomizeEntry } from './addon-sources.ts';
 import { ARTIFACT_NAMES, VERSIONED_ARTIFACTS } from './artifact-names.ts';
+import { catalogFields } from './catalog-charts.ts';
 import { NOTICE_SECONDS, PROXY_MODES } from './cluster.ts';
 import { COMPONENT_NAMES } from './component-names.ts';
 import { NETWORK_PROVIDERS, RUNTIME_KINDS } from './providers.ts';
@@ -334,6 +335,7 @@ const spec = z.strictObject({
         .default([])
         .describe('Kustomizations to build and apply, each as a directory or a mapping. Relative to the directory of this file.'),
       charts: z.array(chartEntry).max(MAX_ADDONS).default([]).describe('Helm charts, each installed as a Helm release.'),
+      ...catalogFields,
     })
     .prefault({})
     .describe('Cluster add-ons.'),

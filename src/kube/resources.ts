@@ -35,6 +35,7 @@ export const resources = {
   networkPolicies: { apiVersion: 'networking.k8s.io/v1', plural: 'networkpolicies' },
   leases: { apiVersion: 'coordination.k8s.io/v1', plural: 'leases' },
   podDisruptionBudgets: { apiVersion: 'policy/v1', plural: 'poddisruptionbudgets' },
+  storageClasses: { apiVersion: 'storage.k8s.io/v1', plural: 'storageclasses' },
 } as const satisfies Record<string, Resource>;
 
 /** The URL path of an API group and version, which also lists its resources. */

@@ -1,9 +1,12 @@
 import { catalog } from '../addons/catalog/index.ts';
+import { needsDefaultStorage } from '../addons/charts/catalog.ts';
+import type { LoadedChart } from '../addons/charts/chart.ts';
 import { isCustomResource } from '../addons/data.ts';
 import { namedBy } from '../addons/live.ts';
 import type { ObjectSet } from '../addons/object-set.ts';
 import { titleOf, type UserAddon } from '../addons/user-addon.ts';
 import { isNode } from '../components/topology.ts';
+import { NOT_TESTED } from '../config/chart-catalog/entry.ts';
 import type { Host } from '../config/cluster.ts';
 import type { Phase } from '../engine/phase.ts';
 import { shortDigestOf } from '../engine/plan.ts';
@@ -38,8 +41,23 @@ export const userManifests: Phase<Context> = {
 const idOf = (observer: Host, work: 'apply' | 'prune', { name, source }: Pick<ObjectSet, 'name' | 'source'>): StepId =>
   stepId(observer.name, userManifests.id, source === 'manifests' ? work : `${work}-${name}`);
 
+function catalogNote({ catalog }: LoadedChart): string {
+  if (!catalog) return '';
+  return `${catalog.privileged ? ', and allow privileged pods in its namespace' : ''} (${NOT_TESTED})`;
+}
+
+/** The catalog entry that provides the default StorageClass, if this chart from the catalog has claims for it. */
+function storageFor({ chart }: UserAddon, all: readonly UserAddon[]): UserAddon[] {
+  const storage = all.find((other) => other.chart?.catalog?.isDefaultStorage);
+  if (!storage || !chart?.catalog || !needsDefaultStorage(chart)) return [];
+  // The user's own order wins, because both together would be a cycle.
+  const before = new Set([storage]);
+  for (const { dependsOn } of before) for (const other of all) if (dependsOn.includes(other.set.addon)) before.add(other);
+  return [...before].some((other) => other.chart === chart) ? [] : [storage];
+}
+
 function summaryOf({ set, chart }: UserAddon): string {
-  if (chart) return `install ${chart.chart.name} ${chart.chart.version} as the Helm release ${chart.namespace}/${chart.name}`;
+  if (chart) return `install ${chart.chart.name} ${chart.chart.version} as the Helm release ${chart.namespace}/${chart.name}${catalogNote(chart)}`;
   return `apply ${set.entries.length === 1 ? 'the object' : `${set.entries.length} objects`} of ${titleOf(set)}`;
 }
 
@@ -78,6 +96,7 @@ function addonStep(context: Context, observer: Host, addon: UserAddon): Desired 
       ...awaitedImages(context, hosts.filter(isNode), [...bundledImages(context).keys()]),
       ...builtInSteps(context, (one) => one.essential === true || earlier.includes(one) || dependsOn.includes(one.name)),
       ...all.filter((other) => dependsOn.includes(other.set.addon)).map((other) => idOf(observer, 'apply', other.set)),
+      ...storageFor(addon, all).map((other) => idOf(observer, 'apply', other.set)),
       ...(chart ? helmSteps(context).flatMap(({ id, host }) => (host === observer.name ? id : [])) : []),
     ],
   };

@@ -10,7 +10,7 @@ export interface ReleaseId {
 }
 
 /** An entry of spec.addons.charts, ready to install. Values and objects may hold secrets: keep them out of plans and logs. */
-export interface LoadedChart extends ReleaseId, Pick<ChartConfig, 'timeoutSeconds'> {
+export interface LoadedChart extends ReleaseId, Pick<ChartConfig, 'timeoutSeconds' | 'catalog'> {
   /** Name and version from Chart.yaml. */
   chart: { name: string; version: string };
   /**

@@ -5,6 +5,7 @@ import { sha256Of } from '../../base/digest.ts';
 import { messageOf, SlipwayError } from '../../base/errors.ts';
 import { size } from '../../base/words.ts';
 import type { ChartConfig } from '../../config/addon-sources.ts';
+import { missingValue } from '../../config/catalog-charts.ts';
 import { readNamedFile } from './access.ts';
 import type { LoadedChart } from './chart.ts';
 import { hooksAmong } from './hooks.ts';
@@ -12,7 +13,7 @@ import { imagesOf, objectsIn } from './objects.ts';
 import { digestOfPackage, invalidChart, packageChart } from './package.ts';
 import { fetchChart, type ChartFetching } from './pull.ts';
 import { withHelm, type SourceTools } from './tools.ts';
-import { canonical, evidenceOf, valuesOf, type Values } from './values.ts';
+import { canonical, evidenceOf, valuesOf, withDefaults, type Values } from './values.ts';
 
 const MAX_ARCHIVE_BYTES = 20 * 2 ** 20;
 
@@ -24,9 +25,8 @@ const metadataSchema = z.object({ name: z.string(), version: z.string() });
  * ARTIFACT_LOCK_MISMATCH if the repository has other bytes than cluster.lock pins.
  */
 export async function loadChart(config: ChartConfig, tools: SourceTools): Promise<LoadedChart> {
-  const { name, namespace, timeoutSeconds, source, valuesFile } = config;
-  const file = valuesFile === undefined ? undefined : { path: valuesFile, text: readNamedFile(valuesFile, 'valuesFile').toString() };
-  const values = valuesOf(config.values, file);
+  const { name, namespace, timeoutSeconds, source, catalog } = config;
+  const values = readValues(config);
   const label = 'path' in source ? source.path : `${source.chart} ${source.version}`;
   return withHelm(tools, async (helm) => {
     const fetching = { tools, helm, access: config };
@@ -39,12 +39,28 @@ export async function loadChart(config: ChartConfig, tools: SourceTools): Promis
       name,
       namespace,
       timeoutSeconds,
+      ...(catalog && { catalog }),
       chart: metadataSchema.parse(parse(shown.stdout, { schema: 'failsafe' })),
       digest: sha256Of(`${digest ?? sha256Of(archive)}\n${canonical(values)}`),
       archive,
       values,
       ...(await render(config, { path, values }, fetching)),
     };
+  });
+}
+
+/** Throws CHART_INVALID and ADDON_FILE_UNREADABLE (usage). */
+export function readValues({ values: inline, valuesFile, catalog }: ChartConfig): Values {
+  const file = valuesFile === undefined ? undefined : { path: valuesFile, text: readNamedFile(valuesFile, 'valuesFile').toString() };
+  const values = valuesOf(inline, file);
+  if (!catalog) return values;
+  const missing = missingValue(catalog, values.documents);
+  if (!missing) return withDefaults(catalog.defaults, values);
+  throw new SlipwayError(`spec.addons.${catalog.field} needs ${missing.what}`, {
+    code: 'CHART_INVALID',
+    category: 'usage',
+    where: file ? { file: file.path } : {},
+    hint: missing.hint,
   });
 }
 
@@ -62,7 +78,7 @@ async function localArchive(path: string, fetching: ChartFetching): Promise<{ pa
 const CRD_FILE = /^[^/]+(?:\/charts\/[^/]+)*\/crds\//;
 
 async function render(
-  { name, namespace, images }: ChartConfig,
+  { name, namespace, images, catalog }: ChartConfig,
   { path, values }: { path: string; values: Values },
   { helm, tools }: ChartFetching,
 ): Promise<Pick<LoadedChart, 'objects' | 'hooks' | 'crds' | 'images'>> {
@@ -73,7 +89,7 @@ async function render(
       code: 'CHART_INVALID',
       category: 'usage',
       evidence: evidenceOf(stderr, values),
-      hint: `Check values and valuesFile of ${name} in spec.addons.charts.`,
+      hint: `Check values and valuesFile of ${name} in spec.addons.${catalog?.field ?? 'charts'}.`,
     });
   // Helm starts the output of each file with a comment that names it.
   const files = stdout.split(/^---\n# Source: /m).slice(1);

@@ -40,7 +40,7 @@ const DEFAULT_TIMEOUT_SECONDS = 300;
 export async function applyRelease(tools: ReleaseTools, chart: LoadedChart, options: KeepOptions): Promise<ReleaseChange> {
   const history = await settledHistory(tools, chart);
   if (history.at(-1)?.status === 'uninstalling') {
-    await uninstallRelease(tools, chart, options);
+    await uninstallRelease(tools, chart, { ...options, hooks: hasSafeDeleteHooks(chart) });
     return install(tools, chart, options);
   }
   // An interruption can fall between marking one revision superseded and the next one deployed.
@@ -84,6 +84,8 @@ export const notManaged = ({ name, namespace }: ReleaseId): SlipwayError =>
     category: 'refused',
     hint: `Choose another name, or hand the release over, which replaces its values with those of the cluster file: kubectl label secrets -n ${namespace} -l owner=helm,name=${name} ${MANAGED_LABEL}=true`,
   });
+
+const hasSafeDeleteHooks = ({ catalog }: LoadedChart): boolean => catalog?.confirmUninstall === undefined;
 
 const isPending = (release: StoredRelease | undefined): release is StoredRelease => release?.status.startsWith('pending-') === true;
 
@@ -161,7 +163,7 @@ async function install(tools: ReleaseTools, chart: LoadedChart, options: KeepOpt
   const evidence = evidenceOf(stderr, chart.values);
   // What existed before the installation survives its failure, and no delete hook may act on it.
   const keep = (object: RenderedObject): boolean => options.keep(object) || without([object], adopted, chart.namespace).length === 0;
-  const undo = (): Promise<unknown> => uninstallRelease(tools, chart, { keep, hooks: adopted.length === 0 && 'if-safe' });
+  const undo = (): Promise<unknown> => uninstallRelease(tools, chart, { keep, hooks: adopted.length === 0 && hasSafeDeleteHooks(chart) && 'if-safe' });
   throw await undone(tools, chart, { failed: 'could not be installed', evidence, undo });
 }
 

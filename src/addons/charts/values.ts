@@ -6,8 +6,10 @@ import { createRedactor, mapTexts } from '../../base/redact.ts';
 export interface Values {
   /** A YAML stream for `helm --values`, in which later documents override earlier ones. */
   text: string;
-  /** The same documents, parsed. */
+  /** The user's documents, parsed. */
   documents: readonly unknown[];
+  /** The first document for a chart from the catalog. It holds no secrets. */
+  defaults?: object;
 }
 
 /** The text of the file stays as it is, because only Helm's own parser knows what each scalar means to it. Throws CHART_INVALID (usage). */
@@ -15,6 +17,12 @@ export function valuesOf(inline: object, file?: { path: string; text: string }):
   const documents = file ? documentsIn(file) : [];
   return { text: `${file?.text.replace(/\n?$/, '\n---\n') ?? ''}${JSON.stringify(inline)}\n`, documents: [...documents, inline] };
 }
+
+export const withDefaults = (defaults: object, { text, documents }: Values): Values => ({
+  text: `${JSON.stringify(defaults)}\n---\n${text}`,
+  documents,
+  defaults,
+});
 
 function documentsIn({ path, text }: { path: string; text: string }): unknown[] {
   const invalid = (why: string, offset: number): SlipwayError =>
@@ -40,12 +48,12 @@ function documentsIn({ path, text }: { path: string; text: string }): unknown[] 
 }
 
 /** Equal for values that differ only in comments, layout or the order of keys. */
-export function canonical({ documents }: Values): string {
+export function canonical({ defaults, documents }: Values): string {
   const sorted = (_: string, value: unknown): unknown =>
     typeof value === 'object' && value !== null && !Array.isArray(value)
       ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
       : value;
-  return JSON.stringify(documents, sorted);
+  return JSON.stringify(defaults ? [defaults, ...documents] : documents, sorted);
 }
 
 /** The end of Helm's error output, without the strings among the values: Helm and the API server quote what they reject. */

@@ -55,6 +55,8 @@ const addon = z.strictObject({
     .describe('failed: its last change did not complete. removed: it has left the cluster file, and still has objects.'),
   objects: z.number().describe('How many objects its inventory lists.'),
   chart: text.optional().describe('Name and version of the installed chart.'),
+  catalog: text.optional().describe('For a chart from the catalog: its field in spec.addons.'),
+  note: text.optional().describe('For a chart from the catalog: not tested on hosts.'),
   problem: text.optional().describe('What is wrong.'),
   next: text.optional().describe('What to do about it.'),
 });

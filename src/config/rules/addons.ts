@@ -1,22 +1,31 @@
-import { RESERVED_ADDON_NAMES } from '../addon-sources.ts';
+import { RESERVED_ADDON_NAMES, type RegistryAccess } from '../addon-sources.ts';
+import { missingValue } from '../catalog-charts.ts';
+import { CATALOG_FIELDS } from '../chart-catalog/index.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Path, Problem } from '../problem.ts';
 import type { ClusterFile } from '../schema.ts';
 import { didYouMean } from '../suggest.ts';
 import type { Rule } from './rule.ts';
 
-const BOTH_LISTS = ['addons.charts', 'addons.kustomize'];
+const CATALOG = CATALOG_FIELDS.map((field) => `addons.${field}`);
+const ALL_SOURCES = ['addons.charts', 'addons.kustomize', ...CATALOG];
 
 interface Entry {
   name: string;
   dependsOn: readonly string[];
   path: Path;
+  isFromCatalog?: boolean;
 }
 
-const entriesOf = ({ addons }: Cluster): Entry[] =>
-  (['kustomize', 'charts'] as const).flatMap((list) =>
-    addons[list].map(({ name, dependsOn }, index) => ({ name, dependsOn, path: ['spec', 'addons', list, index] })),
-  );
+const entriesOf = ({ addons }: Cluster): Entry[] => [
+  ...addons.kustomize.map(({ name, dependsOn }, index) => ({ name, dependsOn, path: ['spec', 'addons', 'kustomize', index] })),
+  ...addons.charts.map(({ name, dependsOn, catalog }, index) => ({
+    name,
+    dependsOn,
+    path: ['spec', 'addons', ...(catalog ? [catalog.field] : ['charts', index])],
+    isFromCatalog: catalog !== undefined,
+  })),
+];
 
 const chartSources: Rule = {
   needs: ['addons.charts'],
@@ -63,16 +72,51 @@ function sourceProblem({
       message: `cannot be set for the local chart ${chart}`,
       hint: 'Remove version, or add repository if the chart comes from one.',
     };
-  if (credentialsFile !== undefined && /^http:/i.test(repository ?? ''))
-    return { path: ['repository'], message: 'would receive the login unencrypted', hint: 'Use https, with caFile for a private CA.' };
-  return undefined;
+  return unencryptedLogin({ repository, credentialsFile });
 }
 
+const unencryptedLogin = ({ repository, credentialsFile }: RegistryAccess & { repository?: string | undefined }): Problem | undefined =>
+  credentialsFile !== undefined && /^http:/i.test(repository ?? '')
+    ? { path: ['repository'], message: 'would receive the login unencrypted', hint: 'Use https, with caFile for a private CA.' }
+    : undefined;
+
+const catalogSources: Rule = {
+  needs: [],
+  check: (_, file) =>
+    CATALOG_FIELDS.flatMap((field) => {
+      const entry = file.spec.addons[field];
+      const problem = typeof entry === 'object' ? unencryptedLogin(entry) : undefined;
+      return problem ? [{ ...problem, path: ['spec', 'addons', field, ...problem.path] }] : [];
+    }),
+};
+
+/** A valuesFile is not opened here, so an entry that has one is checked when its chart is loaded. */
+const requiredValues: Rule = {
+  needs: CATALOG,
+  check: ({ addons }) =>
+    addons.charts.flatMap(({ catalog, values, valuesFile }) => {
+      const missing = catalog && valuesFile === undefined ? missingValue(catalog, [values]) : undefined;
+      return missing ? [{ path: ['spec', 'addons', catalog!.field], message: `needs ${missing.what}`, hint: missing.hint }] : [];
+    }),
+};
+
+const oneDefaultStorage: Rule = {
+  needs: CATALOG,
+  check({ addons }) {
+    const [first, ...others] = addons.charts.flatMap(({ catalog }) => (catalog?.isDefaultStorage ? [catalog.field] : []));
+    return others.map((field) => ({
+      path: ['spec', 'addons', field],
+      message: `addons.${first!} already provides the default StorageClass`,
+      hint: 'Set defaultClass: false in one of the two.',
+    }));
+  },
+};
+
 const uniqueNames: Rule = {
-  needs: BOTH_LISTS,
+  needs: ALL_SOURCES,
   check: (cluster) =>
-    entriesOf(cluster).flatMap(({ name, path }, index, all) => {
-      const hint = 'Set name to something else.';
+    entriesOf(cluster).flatMap(({ name, path, isFromCatalog }, index, all) => {
+      const hint = isFromCatalog ? 'Remove this entry or the other add-on.' : 'Set name to something else.';
       if (RESERVED_ADDON_NAMES.includes(name)) return [{ path, message: `the name ${name} belongs to a built-in add-on`, hint }];
       const isRepeated = all.findIndex((other) => other.name === name) < index;
       return isRepeated ? [{ path, message: `another add-on is already named ${name}`, hint }] : [];
@@ -80,7 +124,7 @@ const uniqueNames: Rule = {
 };
 
 const knownDependencies: Rule = {
-  needs: BOTH_LISTS,
+  needs: ALL_SOURCES,
   check(cluster) {
     const entries = entriesOf(cluster);
     const names = [...RESERVED_ADDON_NAMES, ...entries.map(({ name }) => name)];
@@ -96,7 +140,7 @@ const knownDependencies: Rule = {
 };
 
 const noCycles: Rule = {
-  needs: BOTH_LISTS,
+  needs: ALL_SOURCES,
   check(cluster) {
     const entries = new Map(entriesOf(cluster).map((entry) => [entry.name, entry]));
     const visited = new Set<string>();
@@ -114,4 +158,4 @@ const noCycles: Rule = {
   },
 };
 
-export const addonRules: readonly Rule[] = [chartSources, uniqueNames, knownDependencies, noCycles];
+export const addonRules: readonly Rule[] = [chartSources, catalogSources, requiredValues, oneDefaultStorage, uniqueNames, knownDependencies, noCycles];
