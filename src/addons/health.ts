@@ -40,7 +40,11 @@ function namedIn(cluster: Cluster): Named[] {
     ...catalog.filter((addon) => !addon.essential && isEnabled(addon, cluster)).map(({ name }): Named => ({ name, source: 'built-in' })),
     ...(manifests.length === 0 ? [] : [{ name: MANIFESTS, source: 'manifests' } as const]),
     ...kustomize.map(({ name }): Named => ({ name, source: 'kustomize' })),
-    ...charts.map(({ name, catalog: origin }): Named => ({ name, source: 'chart', ...(origin && { catalog: origin.field, note: NOT_TESTED }) })),
+    ...charts.map(({ name, catalog: origin }): Named => ({
+      name,
+      source: 'chart',
+      ...(origin && { catalog: origin.field, note: NOT_TESTED }),
+    })),
   ];
 }
 
@@ -64,7 +68,9 @@ export async function readHealth(api: ClusterApi, cluster: Cluster, templateSet:
   const keyOf = ({ name, source }: Named): string => `${source} ${name}`;
   const byAddon = groupBy(inventories, ({ addon, source }) => keyOf({ name: addon, source }));
   const named = namedIn(cluster);
-  const wanted = named.map((addon) => healthOf(addon, byAddon.get(keyOf(addon)) ?? [], { live, releases, rules: rulesOf(cluster, addon.name) }));
+  const wanted = named.map((addon) =>
+    healthOf(addon, byAddon.get(keyOf(addon)) ?? [], { live, releases, rules: rulesOf(cluster, addon.name) }),
+  );
   const unlisted = catalog.filter(({ essential, staysWhenDisabled }) => essential || staysWhenDisabled);
   const known = new Set([...named.map(keyOf), ...unlisted.map(({ name }) => keyOf({ name, source: 'built-in' }))]);
   const removed = [...byAddon].flatMap(([key, own]): AddonHealth | [] => {

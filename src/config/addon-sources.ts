@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import type { CatalogOrigin } from './catalog-charts.ts';
+import type { CatalogOrigin } from './chart-catalog/index.ts';
 import * as fields from './fields.ts';
 
 /** Built-in add-ons, by the names that `dependsOn` uses for them. */

@@ -1,23 +1,11 @@
 import * as z from 'zod';
 import { chartEntry, toChart, type ChartConfig } from './addon-sources.ts';
-import type { CatalogChart, CatalogEntry, ChartValues, EntrySettings, Prerequisites, RequiredValue } from './chart-catalog/entry.ts';
-import { CATALOG_FIELDS, chartCatalog, type CatalogField } from './chart-catalog/index.ts';
-import type { Cluster } from './cluster.ts';
+import type { CatalogEntry, ClusterNetwork, EntrySettings, RequiredValue } from './chart-catalog/entry.ts';
+import { CATALOG_FIELDS, chartCatalog, type CatalogField, type CatalogOrigin } from './chart-catalog/index.ts';
 import * as fields from './fields.ts';
 import { valueAt } from './issues.ts';
 
 // The fields of the catalog in spec.addons, and their expansion into ordinary charts.
-
-/** What a chart has from its catalog entry. */
-export interface CatalogOrigin extends Pick<CatalogChart, 'required' | 'ready' | 'confirmUninstall'>, Pick<CatalogEntry, 'privileged'> {
-  field: CatalogField;
-  /** Overridden by `valuesFile` and `values`. */
-  defaults: ChartValues;
-  /** Set on the entry's first chart. */
-  prerequisites?: Prerequisites | undefined;
-  /** The entry creates the default StorageClass. */
-  isDefaultStorage: boolean;
-}
 
 const chartSettings = z.strictObject({
   version: fields.chartVersion.optional().describe('Exact chart version. Default: the one that this release of Slipway pins.'),
@@ -68,7 +56,7 @@ export const catalogFields = Object.fromEntries(CATALOG_FIELDS.map((field) => [f
 >;
 
 interface Expansion {
-  network: Cluster['network'];
+  network: ClusterNetwork;
   resolvePath: (path: string) => string;
 }
 
@@ -107,7 +95,7 @@ function chartsOf(field: CatalogField, settings: Settings, { network, resolvePat
     const catalog: CatalogOrigin = {
       field,
       defaults: source.values?.({ ...own, network }) ?? {},
-      prerequisites: previous ? undefined : entry.prerequisites?.(own),
+      prerequisites: isMain ? entry.prerequisites?.(own) : undefined,
       isDefaultStorage: isMain && entry.providesStorage === true && own.defaultClass,
       ...(entry.privileged && { privileged: true }),
       ...(required && { required }),

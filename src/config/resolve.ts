@@ -30,7 +30,10 @@ export function toCluster(file: ClusterFile, resolvePath: (path: string) => stri
       metricsServer: spec.addons.metricsServer,
       manifests: spec.addons.manifests.map(resolvePath),
       kustomize: spec.addons.kustomize.map((entry) => toKustomization(entry, resolvePath)),
-      charts: [...spec.addons.charts.map((entry) => toChart(entry, resolvePath)), ...catalogCharts(spec.addons, { network: spec.network, resolvePath })],
+      charts: [
+        ...spec.addons.charts.map((entry) => toChart(entry, resolvePath)),
+        ...catalogCharts(spec.addons, { network: spec.network, resolvePath }),
+      ],
     },
     ...(spec.backup === undefined ? {} : { backup: toBackup(spec.backup, resolvePath) }),
     rollout: spec.rollout,

@@ -57,7 +57,8 @@ function storageFor({ chart }: UserAddon, all: readonly UserAddon[]): UserAddon[
 }
 
 function summaryOf({ set, chart }: UserAddon): string {
-  if (chart) return `install ${chart.chart.name} ${chart.chart.version} as the Helm release ${chart.namespace}/${chart.name}${catalogNote(chart)}`;
+  if (chart)
+    return `install ${chart.chart.name} ${chart.chart.version} as the Helm release ${chart.namespace}/${chart.name}${catalogNote(chart)}`;
   return `apply ${set.entries.length === 1 ? 'the object' : `${set.entries.length} objects`} of ${titleOf(set)}`;
 }
 

@@ -61,7 +61,9 @@ const withoutCrds = (objects: readonly RenderedObject[]): RenderedObject[] =>
 
 /** Judged by the rendered objects, so that the user's values count. */
 export function needsDefaultStorage({ objects }: Pick<LoadedChart, 'objects'>): boolean {
-  const templates = valuesOfKey(withoutCrds(objects), 'volumeClaimTemplates').flatMap((list): unknown[] => (Array.isArray(list) ? list : []));
+  const templates = valuesOfKey(withoutCrds(objects), 'volumeClaimTemplates').flatMap((list): unknown[] =>
+    Array.isArray(list) ? list : [],
+  );
   const claims = [...objects.filter(({ kind }) => kind === 'PersistentVolumeClaim'), ...templates];
   return claims.some((claim) => ['storageClassName', 'volumeName'].every((key) => typeof valueAt(claim, ['spec', key]) !== 'string'));
 }

@@ -163,7 +163,8 @@ async function install(tools: ReleaseTools, chart: LoadedChart, options: KeepOpt
   const evidence = evidenceOf(stderr, chart.values);
   // What existed before the installation survives its failure, and no delete hook may act on it.
   const keep = (object: RenderedObject): boolean => options.keep(object) || without([object], adopted, chart.namespace).length === 0;
-  const undo = (): Promise<unknown> => uninstallRelease(tools, chart, { keep, hooks: adopted.length === 0 && hasSafeDeleteHooks(chart) && 'if-safe' });
+  const undo = (): Promise<unknown> =>
+    uninstallRelease(tools, chart, { keep, hooks: adopted.length === 0 && hasSafeDeleteHooks(chart) && 'if-safe' });
   throw await undone(tools, chart, { failed: 'could not be installed', evidence, undo });
 }
 

@@ -5,8 +5,7 @@ import type { UserAddon } from '../../addons/user-addon.ts';
 import { gatherErrors, SlipwayError } from '../../base/errors.ts';
 import { sh, type Shell } from '../../base/quote.ts';
 import { count } from '../../base/words.ts';
-import type { CatalogOrigin } from '../../config/catalog-charts.ts';
-import { catalogEntry } from '../../config/chart-catalog/index.ts';
+import { catalogEntry, type CatalogOrigin } from '../../config/chart-catalog/index.ts';
 import type { Host } from '../../config/cluster.ts';
 import { contentOf } from '../../config/manifests.ts';
 import type { Step } from '../../engine/step.ts';
@@ -65,7 +64,9 @@ function missingWorkers({ cluster, facts }: Context, catalog: CatalogOrigin): Sl
   if (unknown !== undefined)
     return [unmet(catalog, { what: `disks of workers, and no worker is named ${unknown}`, hint: 'Correct the name in its disks.' })];
   if (named.length === 0 || named.length >= wanted) return [];
-  return [unmet(catalog, { what: `disks on ${count(wanted, 'worker')}, and has them on ${named.length}`, hint: 'Add hosts to its disks.' })];
+  return [
+    unmet(catalog, { what: `disks on ${count(wanted, 'worker')}, and has them on ${named.length}`, hint: 'Add hosts to its disks.' }),
+  ];
 }
 
 async function missingStorage(context: Context, { chart }: UserAddon, tools: Tools): Promise<SlipwayError[]> {
@@ -82,14 +83,15 @@ async function missingStorage(context: Context, { chart }: UserAddon, tools: Too
   const exists =
     context.addonState?.api === 'available' &&
     (await readApi(context, tools, (kube) => kube.list(resources.storageClasses, z.unknown()))).some(isDefaultClass);
-  const hint = 'Enable addons.openebs, longhorn or rookCeph, name a class in its values, or list the chart that creates one in its dependsOn.';
+  const hint =
+    'Enable addons.openebs, longhorn or rookCeph, name a class in its values, or list the chart that creates one in its dependsOn.';
   return exists ? [] : [unmet(catalog, { what: 'a default StorageClass', hint })];
 }
 
 /** A host port is not bound but redirected, so it would silently take the traffic of the host's own server. */
 function takenPorts({ facts }: Context, host: Host, chart: LoadedChart | undefined): SlipwayError[] {
-  const listening = (facts[host.name]?.listening ?? []).filter(({ protocol }) => protocol === 'tcp');
   if (!chart?.catalog) return [];
+  const listening = (facts[host.name]?.listening ?? []).filter(({ protocol }) => protocol === 'tcp');
   const { catalog } = chart;
   return hostPortsOf(chart).flatMap((port) => {
     const server = listening.find((socket) => socket.port === port);

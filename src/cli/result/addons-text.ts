@@ -12,9 +12,7 @@ export function addonsText(addons: readonly AddonHealth[], columns: number): str
   const problems = addons.flatMap(({ name, problem, next }) =>
     problem === undefined ? [] : [`${name}: ${problem}`, ...(next === undefined ? [] : [`  next: ${next}`])],
   );
-  return [table([header, ...rows], columns), ...(problems.length === 0 ? [] : ['', ...problems])].join(
-    '\n',
-  );
+  return [table([header, ...rows], columns), ...(problems.length === 0 ? [] : ['', ...problems])].join('\n');
 }
 
 /** One line for `status`, which lists the problems separately. */

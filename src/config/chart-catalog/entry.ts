@@ -1,5 +1,3 @@
-import type { Cluster } from '../cluster.ts';
-
 /** How plans and `slipway addons list` mark the releases of the catalog. */
 export const NOT_TESTED = 'not tested on hosts';
 
@@ -34,6 +32,8 @@ export interface EntrySettings {
   disks: Readonly<Record<string, readonly string[]>>;
 }
 
+export type ClusterNetwork = Readonly<Record<'clusterDomain' | 'podCidr' | 'serviceCidr', string>>;
+
 export interface CatalogChart {
   /** Names the Helm release and its inventory, so it must not change. */
   release: string;
@@ -41,7 +41,7 @@ export interface CatalogChart {
   chart: string;
   version?: string;
   /** Slipway's defaults, which the user's values override. */
-  values?(input: EntrySettings & Pick<Cluster, 'network'>): ChartValues;
+  values?(input: EntrySettings & { network: ClusterNetwork }): ChartValues;
   required?: readonly RequiredValue[];
   /** The images that the pinned version starts later, for bundles. */
   images?: readonly string[];

@@ -1,7 +1,7 @@
 import { argoCd } from './argo-cd.ts';
 import { certManager } from './cert-manager.ts';
 import { elasticsearch } from './elasticsearch.ts';
-import type { CatalogEntry } from './entry.ts';
+import type { CatalogChart, CatalogEntry, ChartValues, Prerequisites } from './entry.ts';
 import { fluentBit } from './fluent-bit.ts';
 import { grafana } from './grafana.ts';
 import { haproxyIngress } from './haproxy-ingress.ts';
@@ -31,6 +31,17 @@ export const chartCatalog = {
 export type CatalogField = keyof typeof chartCatalog;
 
 export const CATALOG_FIELDS = Object.keys(chartCatalog) as readonly CatalogField[];
+
+/** What a chart has from its catalog entry. */
+export interface CatalogOrigin extends Pick<CatalogChart, 'required' | 'ready' | 'confirmUninstall'>, Pick<CatalogEntry, 'privileged'> {
+  field: CatalogField;
+  /** Overridden by `valuesFile` and `values`. */
+  defaults: ChartValues;
+  /** Set on the entry's last chart. */
+  prerequisites?: Prerequisites | undefined;
+  /** The entry creates the default StorageClass. */
+  isDefaultStorage: boolean;
+}
 
 /** The entry that an inventory names. Undefined for other charts. */
 export const catalogEntry = (field: string | undefined): CatalogEntry | undefined =>

@@ -5,7 +5,7 @@ const repository = 'https://helm.linkerd.io/edge';
 const certificate = (path: string, alternative: string): RequiredValue => ({
   anyOf: [path, alternative],
   what: `the value ${path}`,
-  hint: 'Put its certificates and keys into a valuesFile. The Linkerd section of docs/catalog.md has the commands.',
+  hint: 'Put its certificates and keys into a valuesFile. The catalog page of the manual has the commands.',
 });
 
 export const linkerd: CatalogEntry = {

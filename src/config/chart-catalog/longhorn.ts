@@ -3,7 +3,9 @@ import type { CatalogEntry } from './entry.ts';
 const version = '1.13.1';
 
 const images = [
-  ...['longhorn-engine', 'longhorn-instance-manager', 'longhorn-share-manager', 'backing-image-manager'].map((name) => `${name}:v${version}`),
+  ...['longhorn-engine', 'longhorn-instance-manager', 'longhorn-share-manager', 'backing-image-manager'].map(
+    (name) => `${name}:v${version}`,
+  ),
   'csi-attacher:v4.13.1-20261210',
   'csi-provisioner:v6.4.1-20261210',
   'csi-node-driver-registrar:v2.18.1-20261210',
@@ -41,7 +43,12 @@ export const longhorn: CatalogEntry = {
         longhornUI: { replicas: 0 },
       }),
       images: images.map((image) => `docker.io/longhornio/${image}`),
-      confirmUninstall: { apiVersion: 'longhorn.io/v1beta2', plural: 'settings', name: 'deleting-confirmation-flag', patch: { value: 'true' } },
+      confirmUninstall: {
+        apiVersion: 'longhorn.io/v1beta2',
+        plural: 'settings',
+        name: 'deleting-confirmation-flag',
+        patch: { value: 'true' },
+      },
     },
   ],
 };

@@ -46,7 +46,12 @@ export const rookCeph: CatalogEntry = {
     disks: { byHost: disks, signature: 'ceph_bluestore' },
   }),
   charts: [
-    { release: 'rook-operator', repository, chart: 'rook-ceph' },
+    {
+      release: 'rook-operator',
+      repository,
+      chart: 'rook-ceph',
+      values: ({ network }) => ({ 'ceph-csi-operator': { kubernetesClusterDomain: network.clusterDomain } }),
+    },
     {
       release: 'ceph-csi-drivers',
       repository: 'https://ceph.github.io/ceph-csi-operator',

@@ -158,4 +158,12 @@ const noCycles: Rule = {
   },
 };
 
-export const addonRules: readonly Rule[] = [chartSources, catalogSources, requiredValues, oneDefaultStorage, uniqueNames, knownDependencies, noCycles];
+export const addonRules: readonly Rule[] = [
+  chartSources,
+  catalogSources,
+  requiredValues,
+  oneDefaultStorage,
+  uniqueNames,
+  knownDependencies,
+  noCycles,
+];
