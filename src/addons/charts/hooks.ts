@@ -3,7 +3,6 @@ import { SlipwayError } from '../../base/errors.ts';
 import { andMore, FEW } from '../../base/words.ts';
 import { kindOf, nameOf } from '../../config/manifests.ts';
 import { CRD, dataIn } from '../data.ts';
-import type { ReleaseId } from './chart.ts';
 import { objectsIn, type RenderedObject } from './objects.ts';
 
 /** The hooks of a release, as Helm stores and prints them. */
@@ -44,7 +43,11 @@ export function dataHooks(hooks: Hooks, operation: Operation): RenderedObject[] 
     .filter((object) => object.metadata.name !== '' && kindOf(object) !== CRD && dataOf(object) !== undefined);
 }
 
-export function hooksDeleteData({ name, namespace }: ReleaseId, operation: Operation, objects: readonly RenderedObject[]): SlipwayError {
+export function hooksDeleteData(
+  { name, namespace }: Readonly<Record<'name' | 'namespace', string>>,
+  operation: Operation,
+  objects: readonly RenderedObject[],
+): SlipwayError {
   const names = objects.map((object) => {
     const { apiVersion, kind, metadata } = object;
     return `${nameOf({ apiVersion, kind, name: metadata.name, ...(metadata.namespace && { namespace: metadata.namespace }) })} (${dataOf(object)})`;
