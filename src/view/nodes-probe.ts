@@ -58,10 +58,7 @@ export function parseNodesOutput(text: string): NodesOutput {
 export const formatNodesOutput = (nodes: readonly object[], records: readonly object[]): string =>
   `${JSON.stringify({ kind: 'NodeList', metadata: {}, items: nodes })}\n${JSON.stringify({ kind: 'List', items: records })}`;
 
-/** The content of the probes that withAllNodes has written, so that it is not parsed again. */
-const completed = new WeakMap<HostState['probes'], NodesOutput>();
-
-export const nodesOutputOf = once(({ probes }: HostState) => completed.get(probes) ?? parseNodesOutput(probes[NODES_PROBE.name] ?? ''));
+export const nodesOutputOf = once(({ probes }: HostState) => parseNodesOutput(probes[NODES_PROBE.name] ?? ''));
 
 export const recordIn = ({ records }: NodesOutput, name: string): Readonly<Record<string, string>> =>
   records.find(({ metadata }) => metadata.name === name)?.data ?? {};
@@ -71,7 +68,5 @@ export async function withAllNodes(state: HostState, kube: Kube): Promise<HostSt
   const { isPartial, records } = nodesOutputOf(state);
   if (!isPartial) return state;
   const nodes = await kube.list(resources.nodes, nodeSchema);
-  const probes = { ...state.probes, [NODES_PROBE.name]: formatNodesOutput(nodes, records) };
-  completed.set(probes, { nodes, isPartial: false, records });
-  return { ...state, probes };
+  return { ...state, probes: { ...state.probes, [NODES_PROBE.name]: formatNodesOutput(nodes, records) } };
 }
